@@ -55,16 +55,12 @@ internal sealed class SqlServerDialect : Dialect
 
     public override DbConnectionStringBuilder BuildConnection(JdbcUrl url, ICollection<string> ignored)
     {
-        var properties = url.Properties;
-        var host = url.Hosts[0];
-        var port = properties.GetValueOrDefault("portNumber") ?? (host.Port == 0 ? null : host.Port.ToString(CultureInfo.InvariantCulture));
-        var instance = properties.TryGetValue("instanceName", out var name) && !host.Name.Contains('\\') ? $"\\{name}" : "";
         var connection = new SqlConnectionStringBuilder
         {
-            DataSource = $"{host.Name}{instance}{(port is null ? "" : "," + port)}",
+            DataSource = FormatDataSource(url),
             InitialCatalog = url.Database ?? ""
         };
-        foreach (var (property, value) in properties)
+        foreach (var (property, value) in url.Properties)
         {
             switch (property.ToLowerInvariant())
             {
@@ -77,9 +73,12 @@ internal sealed class SqlServerDialect : Dialect
                     connection.Password = value;
                     break;
                 case "encrypt":
-                    connection.Encrypt = SqlConnectionEncryptOption.TryParse(value, out var encrypt)
-                        ? encrypt
-                        : throw new ConfigException($"'{property}' in the connection URL may be true, false or strict, and not '{value}'.");
+                    if (!SqlConnectionEncryptOption.TryParse(value, out var encrypt))
+                    {
+                        throw new ConfigException($"'{property}' in the connection URL may be true, false or strict, and not '{value}'.");
+                    }
+
+                    connection.Encrypt = encrypt;
                     break;
                 case "trustservercertificate":
                     connection.TrustServerCertificate = value.Equals("true", StringComparison.OrdinalIgnoreCase);
@@ -94,17 +93,19 @@ internal sealed class SqlServerDialect : Dialect
                     connection.ApplicationName = value;
                     break;
                 case "applicationintent":
-                    connection.ApplicationIntent = value.Equals("ReadOnly", StringComparison.OrdinalIgnoreCase)
-                        ? ApplicationIntent.ReadOnly
-                        : ApplicationIntent.ReadWrite;
+                    var isReadOnly = value.Equals("ReadOnly", StringComparison.OrdinalIgnoreCase);
+                    connection.ApplicationIntent = isReadOnly ? ApplicationIntent.ReadOnly : ApplicationIntent.ReadWrite;
                     break;
                 case "multisubnetfailover":
                     connection.MultiSubnetFailover = value.Equals("true", StringComparison.OrdinalIgnoreCase);
                     break;
                 case "logintimeout":
-                    connection.ConnectTimeout = int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds)
-                        ? seconds
-                        : throw new ConfigException($"'{value}' is no number for '{property}' in the connection URL.");
+                    if (!int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds))
+                    {
+                        throw new ConfigException($"'{value}' is no number for '{property}' in the connection URL.");
+                    }
+
+                    connection.ConnectTimeout = seconds;
                     break;
                 default:
                     ignored.Add(property);
@@ -120,7 +121,8 @@ internal sealed class SqlServerDialect : Dialect
     public override void Complete(DbConnectionStringBuilder connection, string? user, string? password)
     {
         var builder = (SqlConnectionStringBuilder)connection;
-        (builder.UserID, builder.Password) = (user ?? builder.UserID, password ?? builder.Password);
+        builder.UserID = user ?? builder.UserID;
+        builder.Password = password ?? builder.Password;
         builder.Pooling = false;
         builder.CommandTimeout = 0;
     }
@@ -172,22 +174,28 @@ internal sealed class SqlServerDialect : Dialect
         _ => ColumnKind.String,
     };
 
-    public override string ReadNumber(DbDataReader reader, int ordinal) =>
-        reader.GetFieldType(ordinal) == typeof(decimal) && reader.GetProviderSpecificValue(ordinal) is System.Data.SqlTypes.SqlDecimal number
-            ? number.ToString()
-            : base.ReadNumber(reader, ordinal);
+    public override string ReadNumber(DbDataReader reader, int ordinal)
+    {
+        if (reader.GetFieldType(ordinal) == typeof(decimal)
+            && reader.GetProviderSpecificValue(ordinal) is System.Data.SqlTypes.SqlDecimal number)
+        {
+            return number.ToString();
+        }
+
+        return base.ReadNumber(reader, ordinal);
+    }
 
     public override string Now(string columnType, TimeSpan delay, TimeZoneInfo? zone, bool isEarly)
     {
-        var (now, type) = Classify(TypeName.Parse(columnType)).Kind == ColumnKind.Moment ? ("SYSDATETIMEOFFSET()", "datetimeoffset(0)")
-            : zone is null ? ("SYSDATETIME()", "datetime2(0)")
-            : (string.Create(
-                CultureInfo.InvariantCulture,
-                $"DATEADD(minute, {(int)zone.GetUtcOffset(DateTime.UtcNow).TotalMinutes}, SYSUTCDATETIME())"),
-                "datetime2(0)");
+        var hasOffset = HasOffset(columnType);
+        var now = hasOffset ? "SYSDATETIMEOFFSET()" : GetLocalClockSql(zone);
+        var type = hasOffset ? "datetimeoffset(0)" : "datetime2(0)";
 
         // A smalldatetime is rounded to minutes, so a row may get a time from half a minute before it was written.
-        delay += columnType == "smalldatetime" ? TimeSpan.FromSeconds(30) : TimeSpan.Zero;
+        if (columnType == "smalldatetime")
+        {
+            delay += TimeSpan.FromSeconds(30);
+        }
 
         // Truncate to whole seconds, because a column may store only seconds: a row written later in the same second would have the timestamp of rows
         // already read, and be missed. CAST rounds, so subtract 500 ms first.
@@ -198,11 +206,16 @@ internal sealed class SqlServerDialect : Dialect
 
     public override void SetTime(DbParameter parameter, WideTime time, string columnType)
     {
+        if (HasOffset(columnType))
+        {
+            parameter.DbType = DbType.DateTimeOffset;
+            parameter.Value = new DateTimeOffset(time.Clamped);
+            return;
+        }
+
         // The old type datetime counts in 1/300 s. A more precise parameter would never equal the column's value.
-        parameter.DbType = columnType == "datetime" ? DbType.DateTime
-            : Classify(TypeName.Parse(columnType)).Kind == ColumnKind.Moment ? DbType.DateTimeOffset
-            : DbType.DateTime2;
-        parameter.Value = parameter.DbType == DbType.DateTimeOffset ? new DateTimeOffset(time.Clamped) : (object)time.Clamped;
+        parameter.DbType = columnType == "datetime" ? DbType.DateTime : DbType.DateTime2;
+        parameter.Value = time.Clamped;
     }
 
     public override string Limit(int rows) => string.Create(CultureInfo.InvariantCulture, $" OFFSET 0 ROWS FETCH NEXT {rows} ROWS ONLY");
@@ -231,16 +244,18 @@ internal sealed class SqlServerDialect : Dialect
     public override string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
     {
         var columns = keys.Concat(others).ToList();
-        var update = others.Count == 0
-            ? ""
-            : $" WHEN MATCHED THEN UPDATE SET {string.Join(", ", others.Select(column => $"{column} = incoming.{column}"))}";
+        var selectList = string.Join(", ", columns.Zip(values, (column, value) => $"{value} AS {column}"));
+        var keyCondition = string.Join(" AND ", keys.Select(column => $"target.{column} = incoming.{column}"));
+        var assignments = string.Join(", ", others.Select(column => $"{column} = incoming.{column}"));
+        var update = others.Count == 0 ? "" : $" WHEN MATCHED THEN UPDATE SET {assignments}";
+        var incomingValues = string.Join(", ", columns.Select(column => "incoming." + column));
 
         // Without the lock, two writers may both find no row and insert it.
         return $"MERGE INTO {table} WITH (HOLDLOCK) AS target"
-            + $" USING (SELECT {string.Join(", ", columns.Zip(values, (column, value) => $"{value} AS {column}"))}) AS incoming"
-            + $" ON ({string.Join(" AND ", keys.Select(column => $"target.{column} = incoming.{column}"))}){update}"
+            + $" USING (SELECT {selectList}) AS incoming"
+            + $" ON ({keyCondition}){update}"
             + $" WHEN NOT MATCHED THEN INSERT ({string.Join(", ", columns)})"
-            + $" VALUES ({string.Join(", ", columns.Select(column => "incoming." + column))});";
+            + $" VALUES ({incomingValues});";
     }
 
     public override void SetValue(DbParameter parameter, Schema schema, object? value)
@@ -264,4 +279,36 @@ internal sealed class SqlServerDialect : Dialect
     public override bool IsDataError(DbException error) => SqlServerErrors.IsDataError(error);
 
     public override bool IsMissingTable(DbException error) => error is SqlException { Number: SqlServerErrors.InvalidObjectName };
+
+    /// <summary>Formats the server as <c>host\instance,port</c>. The instance and the port are optional.</summary>
+    private static string FormatDataSource(JdbcUrl url)
+    {
+        var host = url.Hosts[0];
+        var server = host.Name;
+        if (url.Properties.TryGetValue("instanceName", out var instance) && !server.Contains('\\'))
+        {
+            server += $"\\{instance}";
+        }
+
+        var port = url.Properties.GetValueOrDefault("portNumber");
+        if (port is null && host.Port != 0)
+        {
+            port = host.Port.ToString(CultureInfo.InvariantCulture);
+        }
+
+        return port is null ? server : $"{server},{port}";
+    }
+
+    private static string GetLocalClockSql(TimeZoneInfo? zone)
+    {
+        if (zone is null)
+        {
+            return "SYSDATETIME()";
+        }
+
+        var offsetMinutes = (int)zone.GetUtcOffset(DateTime.UtcNow).TotalMinutes;
+        return string.Create(CultureInfo.InvariantCulture, $"DATEADD(minute, {offsetMinutes}, SYSUTCDATETIME())");
+    }
+
+    private bool HasOffset(string columnType) => Classify(TypeName.Parse(columnType)).Kind == ColumnKind.Moment;
 }

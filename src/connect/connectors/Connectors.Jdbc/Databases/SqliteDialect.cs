@@ -10,6 +10,8 @@ internal sealed class SqliteDialect : Dialect
 {
     private const string ClockFormat = " HH:mm:ss.fff";
     private const string TimeFormat = "yyyy-MM-dd" + ClockFormat;
+
+    // SQLite's result codes.
     private const int Error = 1;
     private const int Busy = 5;
     private const int Locked = 6;
@@ -89,16 +91,21 @@ internal sealed class SqliteDialect : Dialect
         var handle = ((SqliteConnection)connection).Handle;
         SqliteException.ThrowExceptionForRC(raw.sqlite3_set_authorizer(handle, (strdelegate_authorizer)Authorize, null), handle);
 
-        static int Authorize(object state, int action, string name, string argument, string database, string trigger) =>
-            action == raw.SQLITE_ATTACH || (action == raw.SQLITE_PRAGMA && name.EndsWith("_directory", StringComparison.OrdinalIgnoreCase))
-                ? raw.SQLITE_DENY
-                : raw.SQLITE_OK;
+        static int Authorize(object state, int action, string name, string argument, string database, string trigger)
+        {
+            var setsDirectory = action == raw.SQLITE_PRAGMA && name.EndsWith("_directory", StringComparison.OrdinalIgnoreCase);
+            var reachesOtherFiles = action == raw.SQLITE_ATTACH || setsDirectory;
+            return reachesOtherFiles ? raw.SQLITE_DENY : raw.SQLITE_OK;
+        }
     }
 
     public override string Describe(DbConnectionStringBuilder connection) => $"{Name} in {((SqliteConnectionStringBuilder)connection).DataSource}";
 
-    public override TableName ParseName(string text) =>
-        text.Length > 1 && text[0] is '"' or '`' or '[' ? base.ParseName(text) : new TableName(null, null, text);
+    public override TableName ParseName(string text)
+    {
+        var isQuoted = text.Length > 1 && text[0] is '"' or '`' or '[';
+        return isQuoted ? base.ParseName(text) : new TableName(null, null, text);
+    }
 
     public override ColumnType Classify(TypeName type) => type.Word switch
     {
@@ -127,9 +134,8 @@ internal sealed class SqliteDialect : Dialect
     public override TimeSpan ReadTimeOfDay(DbDataReader reader, int ordinal)
     {
         var text = reader.GetString(ordinal);
-        return text.TrimEnd('0', ':', '.') == "24"
-            ? TimeSpan.FromDays(1)
-            : TimeOnly.Parse(text, CultureInfo.InvariantCulture).ToTimeSpan();
+        var isEndOfDay = text.TrimEnd('0', ':', '.') == "24";
+        return isEndOfDay ? TimeSpan.FromDays(1) : TimeOnly.Parse(text, CultureInfo.InvariantCulture).ToTimeSpan();
     }
 
     public override string TimeIn(Column column) =>
@@ -137,14 +143,21 @@ internal sealed class SqliteDialect : Dialect
         + $"ELSE strftime('%Y-%m-%d %H:%M:%f', {Select(column)}) END";
 
     // The time is truncated to whole seconds, as SQLite's CURRENT_TIMESTAMP is.
-    public override string Now(string columnType, TimeSpan delay, TimeZoneInfo? zone, bool isEarly) =>
-        string.Create(
+    public override string Now(string columnType, TimeSpan delay, TimeZoneInfo? zone, bool isEarly)
+    {
+        var utcOffset = zone?.GetUtcOffset(DateTime.UtcNow) ?? TimeSpan.Zero;
+        var shift = utcOffset - delay;
+        return string.Create(
             CultureInfo.InvariantCulture,
-            $"strftime('%Y-%m-%d %H:%M:%S.000', 'now', "
-            + $"'{((zone?.GetUtcOffset(DateTime.UtcNow) ?? TimeSpan.Zero) - delay).TotalSeconds:+0.000;-0.000} seconds')");
+            $"strftime('%Y-%m-%d %H:%M:%S.000', 'now', '{shift.TotalSeconds:+0.000;-0.000} seconds')");
+    }
 
-    public override void SetTime(DbParameter parameter, WideTime time, string columnType) =>
-        parameter.Value = (time + new TimeSpan(TimeSpan.TicksPerMillisecond / 2)).ToString(ClockFormat);
+    public override void SetTime(DbParameter parameter, WideTime time, string columnType)
+    {
+        // The format truncates to milliseconds, so adding half of one rounds the time.
+        var halfMillisecond = new TimeSpan(TimeSpan.TicksPerMillisecond / 2);
+        parameter.Value = (time + halfMillisecond).ToString(ClockFormat);
+    }
 
     public override string? ColumnFor(Schema schema, bool isKey, bool hasMicroseconds) => (schema.Name, schema.Type) switch
     {
@@ -159,7 +172,8 @@ internal sealed class SqliteDialect : Dialect
 
     public override string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values)
     {
-        var action = others.Count == 0 ? "NOTHING" : $"UPDATE SET {string.Join(", ", others.Select(column => $"{column} = excluded.{column}"))}";
+        var assignments = string.Join(", ", others.Select(column => $"{column} = excluded.{column}"));
+        var action = others.Count == 0 ? "NOTHING" : $"UPDATE SET {assignments}";
         return $"{Insert(table, keys.Concat(others), values)} ON CONFLICT ({string.Join(", ", keys)}) DO {action}";
     }
 

@@ -7,23 +7,33 @@ namespace Milena.Connectors.Jdbc;
 /// <param name="Zone">Null if <c>db.timezone</c> is not set, which means UTC.</param>
 internal sealed record WallClock(TimeZoneInfo? Zone)
 {
+    private static readonly TimeSpan MaxUtcOffset = TimeSpan.FromHours(14);
+
     private TimeZoneInfo Used => Zone ?? TimeZoneInfo.Utc;
 
     /// <param name="name">A time zone id as in Java: Europe/Oslo, UTC, +02:00.</param>
     /// <exception cref="ConfigException">There is no such zone.</exception>
-    public static WallClock Of(string? name) => string.IsNullOrWhiteSpace(name)
-        ? new WallClock((TimeZoneInfo?)null)
-        : new WallClock(Find(name.Trim()) ?? throw new ConfigException(Database.Zone, name, "Invalid time zone identifier"));
+    public static WallClock Of(string? name)
+    {
+        if (string.IsNullOrWhiteSpace(name))
+        {
+            return new WallClock(Zone: null);
+        }
+
+        var zone = Find(name.Trim()) ?? throw new ConfigException(Database.Zone, name, "Invalid time zone identifier");
+        return new WallClock(zone);
+    }
 
     public static string? FindProblem(string name) =>
         string.IsNullOrWhiteSpace(name) || Find(name.Trim()) is not null ? null : "Invalid time zone identifier";
 
     public WideTime ToUtc(WideTime time)
     {
-        var shown = DateTime.SpecifyKind(time.Folded, DateTimeKind.Unspecified);
+        var localTime = DateTime.SpecifyKind(time.Folded, DateTimeKind.Unspecified);
 
         // The hour that clocks skip in spring is not a valid local time, but a database may hold it. Treat it as standard time.
-        return time - (Used.IsInvalidTime(shown) ? Used.BaseUtcOffset : Used.GetUtcOffset(shown));
+        var offset = Used.IsInvalidTime(localTime) ? Used.BaseUtcOffset : Used.GetUtcOffset(localTime);
+        return time - offset;
     }
 
     public WideTime FromUtc(WideTime moment) => moment + OffsetAt(moment);
@@ -32,7 +42,8 @@ internal sealed record WallClock(TimeZoneInfo? Zone)
 
     private static TimeZoneInfo? Find(string name)
     {
-        var offset = name.StartsWith("GMT", StringComparison.Ordinal) || name.StartsWith("UTC", StringComparison.Ordinal) ? name[3..] : name;
+        var hasPrefix = name.StartsWith("GMT", StringComparison.Ordinal) || name.StartsWith("UTC", StringComparison.Ordinal);
+        var offset = hasPrefix ? name["UTC".Length..] : name;
         if (offset is "" or "Z" or "z")
         {
             return TimeZoneInfo.Utc;
@@ -40,9 +51,10 @@ internal sealed record WallClock(TimeZoneInfo? Zone)
 
         if (offset[0] is '+' or '-'
             && TimeSpan.TryParseExact(offset[1..], [@"hh\:mm", "hhmm", "hh", "%h"], CultureInfo.InvariantCulture, out var distance)
-            && distance <= TimeSpan.FromHours(14))
+            && distance <= MaxUtcOffset)
         {
-            return TimeZoneInfo.CreateCustomTimeZone(name, offset[0] == '-' ? -distance : distance, name, name);
+            var utcOffset = offset[0] == '-' ? -distance : distance;
+            return TimeZoneInfo.CreateCustomTimeZone(name, utcOffset, name, name);
         }
 
         return TimeZoneInfo.TryFindSystemTimeZoneById(ZoneIds.ToSystemId(name), out var zone) ? zone : null;

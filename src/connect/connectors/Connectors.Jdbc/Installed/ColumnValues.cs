@@ -12,15 +12,12 @@ internal static partial class ColumnValues
     public static object? For(ColumnType column, object? value) => (column.Kind, value) switch
     {
         (_, null) => null,
-        (_, bool flag) when column.IsNumber => For(column, flag ? 1L : 0L),
-        (ColumnKind.Boolean, sbyte or short or int or long) => Convert.ToInt64(value, CultureInfo.InvariantCulture) is (0 or 1) and var bit
-            ? bit == 1
-            : throw new DataException("It is neither true nor false."),
-        (ColumnKind.Boolean, string text) when bool.TryParse(text, out var flag) => flag,
-        (ColumnKind.Boolean, _) => value as bool? ?? throw new DataException("It is neither true nor false."),
+        (_, bool flag) when column.IsNumber => For(column, Convert.ToInt64(flag)),
+        (ColumnKind.Boolean, _) => ConvertToBoolean(value),
         _ when column.IsNumber => NumberFor(column.Kind, value),
         ( >= ColumnKind.Date, _) => TimeFor(column.Kind, value),
-        (ColumnKind.Bytes, byte[] or string) => value as byte[] ?? System.Text.Encoding.UTF8.GetBytes((string)value),
+        (ColumnKind.Bytes, byte[] bytes) => bytes,
+        (ColumnKind.Bytes, string text) => System.Text.Encoding.UTF8.GetBytes(text),
         (ColumnKind.Bytes, _) => throw new DataException("It is neither bytes nor a text."),
         (_, DateTimeOffset moment) => moment.ToString("yyyy-MM-dd'T'HH:mm:ss.FFFFFFFzzz", CultureInfo.InvariantCulture),
         (_, DateOnly date) => date.ToString("yyyy-MM-dd", CultureInfo.InvariantCulture),
@@ -31,19 +28,43 @@ internal static partial class ColumnValues
     };
 
     /// <summary>Reads a time of day such as <c>09:30:00.5</c> or <c>24:00:00</c>.</summary>
-    public static TimeSpan? FindTimeOfDay(string text) => TimeOfDay().Match(text) is { Success: true, Groups: var parts }
-        ? TimeSpan.FromHours(int.Parse(parts["hour"].ValueSpan, CultureInfo.InvariantCulture))
-            + TimeSpan.Parse($"00{parts["rest"].Value}", CultureInfo.InvariantCulture)
-        : null;
+    public static TimeSpan? FindTimeOfDay(string text)
+    {
+        var match = TimeOfDay().Match(text);
+        if (!match.Success)
+        {
+            return null;
+        }
+
+        var hours = int.Parse(match.Groups["hour"].ValueSpan, CultureInfo.InvariantCulture);
+        var minutesAndSeconds = TimeSpan.Parse($"00{match.Groups["rest"].Value}", CultureInfo.InvariantCulture);
+        return TimeSpan.FromHours(hours) + minutesAndSeconds;
+    }
+
+    private static bool ConvertToBoolean(object value) => value switch
+    {
+        bool flag => flag,
+        (sbyte)0 or (short)0 or 0 or 0L => false,
+        (sbyte)1 or (short)1 or 1 or 1L => true,
+        string text when bool.TryParse(text, out var flag) => flag,
+        _ => throw new DataException("It is neither true nor false."),
+    };
 
     private static object NumberFor(ColumnKind kind, object value)
     {
         var text = Convert.ToString(value, CultureInfo.InvariantCulture)!;
         if (kind is ColumnKind.Float32 or ColumnKind.Float64)
         {
-            var wide = value is float single ? single
-                : double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var parsed) ? parsed
-                : throw new DataException("It is no number.");
+            double wide;
+            if (value is float single)
+            {
+                wide = single;
+            }
+            else if (!double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out wide))
+            {
+                throw new DataException("It is no number.");
+            }
+
             return kind == ColumnKind.Float32 ? (object)(float)wide : wide;
         }
 
@@ -63,20 +84,38 @@ internal static partial class ColumnValues
         }
 
         var whole = number.WithScale(0).Unscaled;
-        return whole.GetBitLength() >= 8 << (kind - ColumnKind.Int8) ? throw new DataException("The number is out of range.")
-            : kind == ColumnKind.Int64 ? (long)whole
-            : kind == ColumnKind.Int32 ? (int)whole
-            : (object)(short)whole;
+        // The integer kinds are consecutive, and each has twice the bits of the one before.
+        var bitCount = 8 << (kind - ColumnKind.Int8);
+        if (whole.GetBitLength() >= bitCount)
+        {
+            throw new DataException("The number is out of range.");
+        }
+
+        return kind switch
+        {
+            ColumnKind.Int64 => (object)(long)whole,
+            ColumnKind.Int32 => (object)(int)whole,
+            _ => (object)(short)whole,
+        };
     }
 
     private static object TimeFor(ColumnKind kind, object value)
     {
-        if (((value as TimeOnly?)?.ToTimeSpan() ?? (value is string clock ? FindTimeOfDay(clock) : null)) is { } sinceMidnight)
+        var timeOfDay = value switch
         {
-            // A database without a type for times of day keeps them on the first day of 1970.
-            return kind == ColumnKind.Time ? sinceMidnight
-                : kind == ColumnKind.Timestamp ? default(WideTime) + sinceMidnight
-                : throw new DataException("It has no date.");
+            TimeOnly clockTime => clockTime.ToTimeSpan(),
+            string text => FindTimeOfDay(text),
+            _ => null,
+        };
+        if (timeOfDay is { } sinceMidnight)
+        {
+            return kind switch
+            {
+                ColumnKind.Time => sinceMidnight,
+                // A database without a type for times of day keeps them on the first day of 1970.
+                ColumnKind.Timestamp => default(WideTime) + sinceMidnight,
+                _ => throw new DataException("It has no date."),
+            };
         }
 
         var (time, offset) = value switch

@@ -50,7 +50,12 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
         description.SetAddress(connection, new DatabaseUrl(url.Database ?? ""));
         foreach (var (name, value) in url.Properties)
         {
-            if (name.ToLowerInvariant() is not ("user" or "password") && !description.TrySetProperty(connection, name, value))
+            if (name.ToLowerInvariant() is "user" or "password")
+            {
+                continue;
+            }
+
+            if (!description.TrySetProperty(connection, name, value))
             {
                 ignored.Add(name);
             }
@@ -79,11 +84,16 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
 
     public override string Describe(DbConnectionStringBuilder connection)
     {
-        using var closed = Factory.CreateConnection()!;
-        closed.ConnectionString = connection.ConnectionString;
-        var parts = PlaceKeys.Select(key => connection.TryGetValue(key, out var value) ? Convert.ToString(value, CultureInfo.InvariantCulture) : null)
-            .Prepend(closed.DataSource).Append(closed.Database);
-        return $"{Name} at {string.Join('/', parts.Where(part => !string.IsNullOrEmpty(part)).Distinct())}";
+        using var unopenedConnection = Factory.CreateConnection()!;
+        unopenedConnection.ConnectionString = connection.ConnectionString;
+        var parts = PlaceKeys.Select(FindSetting)
+            .Prepend(unopenedConnection.DataSource)
+            .Append(unopenedConnection.Database)
+            .Where(part => !string.IsNullOrEmpty(part));
+        return $"{Name} at {string.Join('/', parts.Distinct())}";
+
+        string? FindSetting(string key) =>
+            connection.TryGetValue(key, out var value) ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
     }
 
     public override async Task OpenAsync(DbConnection connection, string connectionString, CancellationToken cancellation)
@@ -110,12 +120,25 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
 
     public override string ParameterName(int index) => string.Create(CultureInfo.InvariantCulture, $"p{index}");
 
-    public override TableName Folded(TableName table) => description.FoldsToCapitals
-        ? new TableName(table.Catalog?.ToUpperInvariant(), table.Schema?.ToUpperInvariant(), table.Name.ToUpperInvariant())
-        : table;
+    public override TableName Folded(TableName table)
+    {
+        if (!description.FoldsToCapitals)
+        {
+            return table;
+        }
 
-    public override Task<IReadOnlyList<TableEntry>> ListTablesAsync(DbConnection connection, CancellationToken cancellation) =>
-        description.TablesSql is null ? Task.FromResult(ProviderSchema.TablesOf(connection, Name)) : base.ListTablesAsync(connection, cancellation);
+        return new TableName(table.Catalog?.ToUpperInvariant(), table.Schema?.ToUpperInvariant(), table.Name.ToUpperInvariant());
+    }
+
+    public override Task<IReadOnlyList<TableEntry>> ListTablesAsync(DbConnection connection, CancellationToken cancellation)
+    {
+        if (description.TablesSql is not null)
+        {
+            return base.ListTablesAsync(connection, cancellation);
+        }
+
+        return Task.FromResult(ProviderSchema.TablesOf(connection, Name));
+    }
 
     public override async Task<IReadOnlyList<Column>> ListColumnsAsync(DbConnection connection, TableName table, CancellationToken cancellation)
     {
@@ -130,8 +153,7 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
         }
         catch (DbException e) when (!IsTransient(e))
         {
-            if (!IsMissingTable(e) && (await ListTablesAsync(connection, cancellation))
-                .Any(other => other.Name.Name == table.Name && (table.Schema is null || table.Schema == other.Name.Schema)))
+            if (!IsMissingTable(e) && await IsTableListedAsync(connection, table, cancellation))
             {
                 throw;
             }
@@ -166,7 +188,12 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
         if (value is not Stream stream)
         {
             // Other objects, such as lists, would become the names of their types.
-            return value is byte[] or IConvertible or IFormattable ? value : throw new DataException($"Its provider gives a {value.GetType().Name}.");
+            if (value is not (byte[] or IConvertible or IFormattable))
+            {
+                throw new DataException($"Its provider gives a {value.GetType().Name}.");
+            }
+
+            return value;
         }
 
         using (stream)
@@ -184,10 +211,20 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
         return BigDecimal.TryParse(text, out var number) ? number.ToString() : text;
     }
 
-    public override WideTime? ReadTime(DbDataReader reader, int ordinal) => reader.GetValue(ordinal) is not string text
-        ? base.ReadTime(reader, ordinal)
-        : WideTime.TryParse(text, out var time, out var offset) ? time - (offset ?? TimeSpan.Zero)
-        : throw new DataException($"{Reasons.Show(text)} is no time.");
+    public override WideTime? ReadTime(DbDataReader reader, int ordinal)
+    {
+        if (reader.GetValue(ordinal) is not string text)
+        {
+            return base.ReadTime(reader, ordinal);
+        }
+
+        if (!WideTime.TryParse(text, out var time, out var offset))
+        {
+            throw new DataException($"{Reasons.Show(text)} is no time.");
+        }
+
+        return time - (offset ?? TimeSpan.Zero);
+    }
 
     public override TimeSpan ReadTimeOfDay(DbDataReader reader, int ordinal) => reader.GetValue(ordinal) switch
     {
@@ -208,14 +245,24 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
             throw new ConnectException($"{Name} gives no time for {description.ClockSql}.");
         }
 
-        var shown = ReadTime(reader, 0)!.Value.Clamped;
+        var serverTime = ReadTime(reader, 0)!.Value.Clamped;
 
         // The worker's clock only tells the database's time zone. Minutes and seconds are the database's, whose clock writes the rows.
-        var utc = shown - (Math.Round((shown - DateTime.UtcNow) / ZoneStep) * ZoneStep);
-        var now = Classify(TypeName.Parse(columnType)).Kind == ColumnKind.Moment ? utc
-            : zone is not null ? utc + zone.GetUtcOffset(utc)
-            : isEarly && utc < shown ? utc
-            : shown;
+        var serverOffset = Math.Round((serverTime - DateTime.UtcNow) / ZoneStep) * ZoneStep;
+        var utc = serverTime - serverOffset;
+        var now = serverTime;
+        if (Classify(TypeName.Parse(columnType)).Kind == ColumnKind.Moment)
+        {
+            now = utc;
+        }
+        else if (zone is not null)
+        {
+            now = utc + zone.GetUtcOffset(utc);
+        }
+        else if (isEarly && utc < serverTime)
+        {
+            now = utc;
+        }
 
         // Whole seconds, because a column may store only those: a later row of the same second would have the time of rows that were read.
         now -= delay;
@@ -228,7 +275,8 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
     {
         var type = TypeName.Parse(columnType);
         var kind = Classify(type).Kind;
-        description.SetValue(parameter, kind == ColumnKind.Date ? WideTime.OfDays(time.Days) : time, type, kind);
+        var value = kind == ColumnKind.Date ? WideTime.OfDays(time.Days) : time;
+        description.SetValue(parameter, value, type, kind);
     }
 
     public override string Limit(int rows) => $" {description.Limit(rows)}";
@@ -242,12 +290,19 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
     public override string Upsert(string table, IReadOnlyList<string> keys, IReadOnlyList<string> others, IReadOnlyList<string> values) =>
         description.Upsert(table, keys, others, values);
 
-    /// <remarks><see cref="DatabaseDialect.SetValue"/> refuses what the database lacks, and so it does with years.</remarks>
+    /// <remarks><see cref="DatabaseDialect.SetValue"/> rejects the numbers and years that the database cannot store.</remarks>
     public override bool Holds(double notFinite) => true;
 
-    public override string? WriteTime(WideTime time, TimeSpan? offset) => offset is not { } known || time.IsInfinite
-        ? time.ToString("")
-        : string.Create(CultureInfo.InvariantCulture, $"{time}{(known < TimeSpan.Zero ? '-' : '+')}{known:hh\\:mm}");
+    public override string? WriteTime(WideTime time, TimeSpan? offset)
+    {
+        if (offset is not { } utcOffset || time.IsInfinite)
+        {
+            return time.ToString("");
+        }
+
+        var sign = utcOffset < TimeSpan.Zero ? '-' : '+';
+        return string.Create(CultureInfo.InvariantCulture, $"{time}{sign}{utcOffset:hh\\:mm}");
+    }
 
     public override void SetValue(DbParameter parameter, Schema schema, object? value, TypeName name, ColumnType column) =>
         description.SetValue(parameter, ColumnValues.For(column, value), name, column.Kind);
@@ -265,14 +320,26 @@ internal sealed partial class InstalledDialect(DatabaseDialect description) : Di
         var parameters = new Parameters(this, command);
         command.CommandText = TableParameter().Replace(sql, match => parameters.Add(parameter =>
         {
-            // The database folds a name that the statements have without quotes.
-            var stored = match.Value == "@name" ? Stored(table.Name) : Stored(table.Schema);
+            var name = match.Value == "@name" ? table.Name : table.Schema;
             parameter.DbType = DbType.String;
-            parameter.Value = stored ?? (object)DBNull.Value;
+            parameter.Value = name is null ? DBNull.Value : GetStoredName(name);
         }));
         return command;
+    }
 
-        string? Stored(string? name) => name is not null && description.FoldsToCapitals && Quote(name) == name ? name.ToUpperInvariant() : name;
+    /// <summary>The database folds a name that the statements have without quotes.</summary>
+    private string GetStoredName(string name)
+    {
+        var isFolded = description.FoldsToCapitals && Quote(name) == name;
+        return isFolded ? name.ToUpperInvariant() : name;
+    }
+
+    private async Task<bool> IsTableListedAsync(DbConnection connection, TableName table, CancellationToken cancellation)
+    {
+        var tables = await ListTablesAsync(connection, cancellation);
+        return tables
+            .Where(entry => entry.Name.Name == table.Name)
+            .Any(entry => table.Schema is null || table.Schema == entry.Name.Schema);
     }
 
     [GeneratedRegex(@"@(schema|name)\b")]

@@ -14,14 +14,23 @@ internal static class ProviderSchema
     }
 
     /// <remarks>The format <c>{0}</c> means that the marker is a part of the name. Such providers take <c>@</c>.</remarks>
-    public static char MarkerOf(DbConnection connection) =>
-        RowsOf(connection, DbMetaDataCollectionNames.DataSourceInformation) is [var row]
-        && TextOf(row, DbMetaDataColumnNames.ParameterMarkerFormat) is [('?' or ':' or '$') and var marker, ..]
-            ? marker
-            : '@';
+    public static char MarkerOf(DbConnection connection)
+    {
+        if (RowsOf(connection, DbMetaDataCollectionNames.DataSourceInformation) is not [var row])
+        {
+            return '@';
+        }
 
-    public static IReadOnlySet<string> TypeNamesOf(DbConnection connection) => (RowsOf(connection, DbMetaDataCollectionNames.DataTypes) ?? [])
-        .Select(row => TextOf(row, DbMetaDataColumnNames.TypeName)).OfType<string>().ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var format = TextOf(row, DbMetaDataColumnNames.ParameterMarkerFormat);
+        return format is ['?' or ':' or '$', ..] ? format[0] : '@';
+    }
+
+    public static IReadOnlySet<string> TypeNamesOf(DbConnection connection)
+    {
+        var rows = RowsOf(connection, DbMetaDataCollectionNames.DataTypes) ?? [];
+        var names = rows.Select(row => TextOf(row, DbMetaDataColumnNames.TypeName)).OfType<string>();
+        return names.ToHashSet(StringComparer.OrdinalIgnoreCase);
+    }
 
     /// <summary>The tables of the connection's database. The names of the collection's columns are those of SQL's standard, or of ODBC.</summary>
     public static IReadOnlyList<TableEntry> TablesOf(DbConnection connection, string dialect)
@@ -33,13 +42,27 @@ internal static class ProviderSchema
         {
             var catalog = TextOf(row, "TABLE_CATALOG", "TABLE_CAT");
             var schema = TextOf(row, "TABLE_SCHEMA", "TABLE_SCHEM", "OWNER");
-            var type = TextOf(row, "TABLE_TYPE")?.ToUpperInvariant() ?? (row.Table == rows.FirstOrDefault()?.Table ? "TABLE" : "VIEW");
-            if (TextOf(row, "TABLE_NAME", "VIEW_NAME") is { } name
-                && (catalog is null || catalog == connection.Database || schema == connection.Database))
+            var name = TextOf(row, "TABLE_NAME", "VIEW_NAME");
+            if (name is null)
             {
-                tables.Add(new TableEntry(
-                    new TableName(null, schema, name), type == "BASE TABLE" ? "TABLE" : type, schema is null ? Reach.Default : Reach.Searched));
+                continue;
             }
+
+            var isInThisDatabase = catalog is null || catalog == connection.Database || schema == connection.Database;
+            if (!isInThisDatabase)
+            {
+                continue;
+            }
+
+            var isFromTablesCollection = row.Table == rows.FirstOrDefault()?.Table;
+            var type = TextOf(row, "TABLE_TYPE")?.ToUpperInvariant() switch
+            {
+                null => isFromTablesCollection ? "TABLE" : "VIEW",
+                "BASE TABLE" => "TABLE",
+                var reportedType => reportedType,
+            };
+            var reach = schema is null ? Reach.Default : Reach.Searched;
+            tables.Add(new TableEntry(new TableName(null, schema, name), type, reach));
         }
 
         return [.. tables.DistinctBy(table => table.Name).OrderBy(table => table.Name.ToString(), StringComparer.Ordinal)];
@@ -52,21 +75,26 @@ internal static class ProviderSchema
     {
         await using var command = connection.CreateCommand();
         command.CommandText = $"SELECT * FROM {from} WHERE 1 = 0";
-        await using var reader = await command.ExecuteReaderAsync(isTable ? CommandBehavior.KeyInfo : CommandBehavior.Default, cancellation);
+        var behavior = isTable ? CommandBehavior.KeyInfo : CommandBehavior.Default;
+        await using var reader = await command.ExecuteReaderAsync(behavior, cancellation);
         using var schema = Ask(reader.GetSchemaTable);
-        return [.. Enumerable.Range(0, reader.FieldCount).Select(ordinal => ColumnAt(ordinal, schema?.Rows[ordinal]))];
+        return [.. Enumerable.Range(0, reader.FieldCount).Select(ordinal => DescribeColumn(ordinal, schema?.Rows[ordinal]))];
 
-        Column ColumnAt(int ordinal, DataRow? row)
+        Column DescribeColumn(int ordinal, DataRow? row)
         {
             var type = StandardTypes.NameOf(
                 reader.GetDataTypeName(ordinal).ToLowerInvariant(), reader.GetFieldType(ordinal),
                 TextOf(row, SchemaTableColumn.NumericPrecision), TextOf(row, SchemaTableColumn.NumericScale), dialect);
-            return isTable
-                ? new Column(
-                    reader.GetName(ordinal), type, TextOf(row, SchemaTableColumn.AllowDBNull) != bool.FalseString,
-                    TextOf(row, SchemaTableColumn.IsKey) == bool.TrueString,
-                    TextOf(row, SchemaTableOptionalColumn.IsAutoIncrement) == bool.TrueString || TextOf(row, "IsIdentity") == bool.TrueString)
-                : new Column(reader.GetName(ordinal), type, IsNullable: true);
+            if (!isTable)
+            {
+                return new Column(reader.GetName(ordinal), type, IsNullable: true);
+            }
+
+            var isNullable = TextOf(row, SchemaTableColumn.AllowDBNull) != bool.FalseString;
+            var isKey = TextOf(row, SchemaTableColumn.IsKey) == bool.TrueString;
+            var isAutoIncrement = TextOf(row, SchemaTableOptionalColumn.IsAutoIncrement) == bool.TrueString
+                || TextOf(row, "IsIdentity") == bool.TrueString;
+            return new Column(reader.GetName(ordinal), type, isNullable, isKey, isAutoIncrement);
         }
     }
 
@@ -75,11 +103,16 @@ internal static class ProviderSchema
         Ask(() => connection.GetSchema(collection))?.Rows.Cast<DataRow>().ToList();
 
     /// <summary>The value in the first of these columns that the row has; null if it is empty.</summary>
-    private static string? TextOf(DataRow? row, params string[] columns) =>
-        row is not null && columns.FirstOrDefault(row.Table.Columns.Contains) is { } column
-        && Convert.ToString(row[column], CultureInfo.InvariantCulture) is [_, ..] text
-            ? text
-            : null;
+    private static string? TextOf(DataRow? row, params string[] columns)
+    {
+        if (row is null || columns.FirstOrDefault(row.Table.Columns.Contains) is not { } column)
+        {
+            return null;
+        }
+
+        var text = Convert.ToString(row[column], CultureInfo.InvariantCulture);
+        return string.IsNullOrEmpty(text) ? null : text;
+    }
 
     private static T? Ask<T>(Func<T?> query)
         where T : class

@@ -56,23 +56,30 @@ internal static class StandardTypes
     /// <param name="values">The .NET type of its values.</param>
     public static string NameOf(string name, Type values, string? precision, string? scale, DatabaseDialect dialect)
     {
-        var holder = Holders.GetValueOrDefault(values);
-        var held = Classify(TypeName.Parse(holder ?? ""));
-        var digits = held.IsNumber && precision is not (null or "0" or "-1") && scale is not null ? $"({precision},{scale})" : "";
-        var whole = name.Contains('(', StringComparison.Ordinal) ? name : name + digits;
-        var named = Classify(TypeName.Parse(whole)).Kind;
+        var standardName = Holders.GetValueOrDefault(values);
+        var standardType = Classify(TypeName.Parse(standardName ?? ""));
+        var hasPrecision = standardType.IsNumber && precision is not (null or "0" or "-1") && scale is not null;
+        var arguments = hasPrecision ? $"({precision},{scale})" : "";
+        var providerName = name.Contains('(', StringComparison.Ordinal) ? name : name + arguments;
+        var providerKind = Classify(TypeName.Parse(providerName)).Kind;
 
-        // .NET has fewer types of time than SQL, so their names say more.
-        var isUnderstood = dialect.Classify(TypeName.Parse(whole)) is not null || named == held.Kind || named >= ColumnKind.Date;
-        return isUnderstood || holder is null ? whole : holder == "decimal" ? holder + digits : holder;
+        // .NET has fewer time types than SQL, so for those the provider's name is more exact.
+        var isTime = providerKind >= ColumnKind.Date;
+        var isUnderstood = dialect.Classify(TypeName.Parse(providerName)) is not null
+            || providerKind == standardType.Kind
+            || isTime;
+        if (isUnderstood || standardName is null)
+        {
+            return providerName;
+        }
+
+        return standardName == "decimal" ? standardName + arguments : standardName;
     }
 
     /// <summary>The column type that a field with this schema needs.</summary>
     public static ColumnType Of(Schema schema) => (schema.Name, schema.Type) switch
     {
-        (LogicalTypes.Decimal, _) => LogicalTypes.ScaleOf(schema) is < ColumnType.ScaleWithoutLimit and var scale
-            ? new ColumnType(ColumnKind.Decimal, Digits, Math.Max(scale, 0))
-            : new ColumnType(ColumnKind.Decimal, 0, ColumnType.ScaleWithoutLimit),
+        (LogicalTypes.Decimal, _) => GetDecimalType(LogicalTypes.ScaleOf(schema)),
         (LogicalTypes.Date, _) => ColumnKind.Date,
         (LogicalTypes.Time, _) => ColumnKind.Time,
         (LogicalTypes.Timestamp, _) => ColumnKind.Timestamp,
@@ -90,6 +97,7 @@ internal static class StandardTypes
     /// <param name="known">The names of the types that the provider lists.</param>
     public static string ColumnFor(ColumnType type, bool isKey, IReadOnlySet<string> known)
     {
+        var scale = type.Precision == 0 ? FreeScale : type.Scale;
         return type.Kind switch
         {
             ColumnKind.Boolean => "BOOLEAN",
@@ -98,14 +106,26 @@ internal static class StandardTypes
             ColumnKind.Int64 => "BIGINT",
             ColumnKind.Float32 => "REAL",
             ColumnKind.Float64 => "DOUBLE PRECISION",
-            ColumnKind.Decimal => string.Create(CultureInfo.InvariantCulture, $"DECIMAL({Digits},{(type.Precision == 0 ? FreeScale : type.Scale)})"),
+            ColumnKind.Decimal => string.Create(CultureInfo.InvariantCulture, $"DECIMAL({Digits},{scale})"),
             ColumnKind.Date => "DATE",
             ColumnKind.Time => "TIME(6)",
             ColumnKind.Timestamp => "TIMESTAMP(6)",
-            ColumnKind.Bytes => Known("BYTEA") ?? (isKey ? "VARBINARY(255)" : Known("LONGBLOB") ?? "BLOB"),
-            _ => isKey ? "VARCHAR(255)" : Known("LONGTEXT", "CLOB", "TEXT") ?? "CLOB",
+            ColumnKind.Bytes when isKey => FindSupported("BYTEA") ?? "VARBINARY(255)",
+            ColumnKind.Bytes => FindSupported("BYTEA", "LONGBLOB") ?? "BLOB",
+            _ when isKey => "VARCHAR(255)",
+            _ => FindSupported("LONGTEXT", "CLOB", "TEXT") ?? "CLOB",
         };
 
-        string? Known(params string[] names) => names.FirstOrDefault(known.Contains);
+        string? FindSupported(params string[] names) => names.FirstOrDefault(known.Contains);
+    }
+
+    private static ColumnType GetDecimalType(int scale)
+    {
+        if (scale >= ColumnType.ScaleWithoutLimit)
+        {
+            return new ColumnType(ColumnKind.Decimal, 0, ColumnType.ScaleWithoutLimit);
+        }
+
+        return new ColumnType(ColumnKind.Decimal, Digits, Math.Max(scale, 0));
     }
 }

@@ -32,7 +32,8 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
     /// <exception cref="DataException">The column cannot hold the value.</exception>
     public void Set(DbParameter parameter, object? value)
     {
-        var fitted = Fit(value is not null && _convert is not null ? _convert(value) : value);
+        var logicalValue = value is not null && _convert is not null ? _convert(value) : value;
+        var fitted = Fit(logicalValue);
         if (dialect.StoresEmptyAsNull && fitted is ("" or byte[] { Length: 0 }))
         {
             Report("holds null in place of an empty value");
@@ -48,8 +49,8 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
         }
 
         // Oracle's DATE has a time of day, in whole seconds.
-        if (_name.Name == "date" && _type.Kind == ColumnKind.Timestamp
-            && ColumnValues.For(_type, fitted) is WideTime time && time.Ticks % TimeSpan.TicksPerSecond != 0)
+        var isDateWithTime = _name.Name == "date" && _type.Kind == ColumnKind.Timestamp;
+        if (isDateWithTime && ColumnValues.For(_type, fitted) is WideTime time && time.Ticks % TimeSpan.TicksPerSecond != 0)
         {
             Report($"drops the fraction of a second from times such as {time}");
         }
@@ -57,8 +58,9 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
 
     public DataException Reject(object? value, string reason, Exception? cause = null)
     {
-        var shown = WideTime.Of(schema, value)?.ToString(schema.Name == LogicalTypes.Date ? "" : "'T'HH:mm:ss.FFFFFFF'Z'") ?? Reasons.Show(value);
-        return new DataException($"The column '{Name}' ({column.Type}) of {table} cannot hold {shown}: {reason} {Fix}", cause);
+        var timeFormat = schema.Name == LogicalTypes.Date ? "" : "'T'HH:mm:ss.FFFFFFF'Z'";
+        var text = WideTime.Of(schema, value)?.ToString(timeFormat) ?? Reasons.Show(value);
+        return new DataException($"The column '{Name}' ({column.Type}) of {table} cannot hold {text}: {reason} {Fix}", cause);
     }
 
     private static BigDecimal Exact(object number) =>
@@ -80,7 +82,8 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
 
     private object FitMoment(WideTime moment, object value)
     {
-        var offset = _type.Kind == ColumnKind.Moment && !dialect.ReadsOffsets ? TimeSpan.Zero : clock.OffsetAt(moment);
+        var needsUtc = _type.Kind == ColumnKind.Moment && !dialect.ReadsOffsets;
+        var offset = needsUtc ? TimeSpan.Zero : clock.OffsetAt(moment);
         var local = moment + offset;
         if (moment.FitsDateTime && local.FitsDateTime)
         {
@@ -111,8 +114,7 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
         }
 
         // PostgreSQL also rejects a string that is too long, but its error names neither the value nor the column.
-        if (_name is { Word: "character", First: { } max } && text.Length > max && !dialect.KeepsAnyValue
-            && text.TrimEnd(' ').EnumerateRunes().Count() > max)
+        if (!dialect.KeepsAnyValue && IsTooLong(text))
         {
             throw Reject(text, "The text is too long.");
         }
@@ -122,15 +124,30 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
             throw Reject(text, $"{dialect.Name} has no zero bytes in texts.");
         }
 
-        // A lone surrogate cannot be encoded in UTF-8. The encoder replaces it.
-        if (text.AsSpan().ContainsAnyInRange('\ud800', '\udfff')
-            && Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text)) is var whole && whole != text)
+        return ReplaceLoneSurrogates(text);
+    }
+
+    private bool IsTooLong(string text) =>
+        _name is { Word: "character", First: { } maxLength }
+        && text.Length > maxLength
+        && text.TrimEnd(' ').EnumerateRunes().Count() > maxLength;
+
+    private string ReplaceLoneSurrogates(string text)
+    {
+        if (!text.AsSpan().ContainsAnyInRange('\ud800', '\udfff'))
         {
-            Report("holds U+FFFD in place of half a character, such as a cut emoji");
-            return whole;
+            return text;
         }
 
-        return text;
+        // A lone surrogate cannot be encoded in UTF-8. The encoder replaces it.
+        var repaired = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text));
+        if (repaired == text)
+        {
+            return text;
+        }
+
+        Report("holds U+FFFD in place of half a character, such as a cut emoji");
+        return repaired;
     }
 
     /// <summary>Converts a string that holds a date or time, unless the server parses it correctly as it is.</summary>
@@ -138,7 +155,12 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
     {
         if (_type.Kind == ColumnKind.Date)
         {
-            return IsYear ? time.Year : time.FitsDateTime ? text : Written(time, null, text);
+            if (IsYear)
+            {
+                return time.Year;
+            }
+
+            return time.FitsDateTime ? text : Written(time, null, text);
         }
 
         if (offset is null && _type.Kind == ColumnKind.Timestamp)
@@ -146,7 +168,13 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
             return time.FitsDateTime ? text : Written(time, TimeSpan.Zero, text);
         }
 
-        return dialect.ReadsOffsets && time.FitsDateTime ? text : FitMoment(offset is { } known ? time - known : clock.ToUtc(time), text);
+        if (dialect.ReadsOffsets && time.FitsDateTime)
+        {
+            return text;
+        }
+
+        var utc = offset is { } utcOffset ? time - utcOffset : clock.ToUtc(time);
+        return FitMoment(utc, text);
     }
 
     private string Written(WideTime time, TimeSpan? offset, object value) =>
@@ -154,9 +182,9 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
 
     private object FitNumber(object value)
     {
-        if (value is float or double && Convert.ToDouble(value, CultureInfo.InvariantCulture) is var number && !double.IsFinite(number))
+        if (IsNotFinite(value))
         {
-            if (!dialect.Holds(number))
+            if (!dialect.Holds(Convert.ToDouble(value, CultureInfo.InvariantCulture)))
             {
                 throw Reject(value, $"{dialect.Name} has no such number.");
             }
@@ -168,17 +196,26 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
         return _type.Kind switch
         {
             ColumnKind.Float32 or ColumnKind.Float64 => FitFloat(value),
-            _ when dialect.KeepsAnyValue => _type.IsNumber && value is BigDecimal exact && !IsInt64(exact) ? FitFloat(value) : value,
+            _ when dialect.KeepsAnyValue => IsStoredAsFloat(value) ? FitFloat(value) : value,
             ColumnKind.Decimal => FitDecimal(value),
             _ when _type.IsNumber && !isWhole => FitWhole(value),
-            ColumnKind.Date when isWhole && !IsYear
-                && Convert.ToInt64(value, CultureInfo.InvariantCulture) is not 0 and < MinDateInDigits =>
+            ColumnKind.Date when isWhole && !IsYear && IsTooSmallForDate(value) =>
                 throw Reject(value, "A number without a schema is no date. Dates need a converter that keeps schemas."),
             _ => value,
         };
-
-        static bool IsInt64(BigDecimal number) => long.TryParse(number.ToString(), CultureInfo.InvariantCulture, out _);
     }
+
+    private static bool IsNotFinite(object value) =>
+        value is float or double && !double.IsFinite(Convert.ToDouble(value, CultureInfo.InvariantCulture));
+
+    private static bool IsTooSmallForDate(object number) =>
+        Convert.ToInt64(number, CultureInfo.InvariantCulture) is not 0 and < MinDateInDigits;
+
+    /// <summary>In a numeric column, SQLite stores a decimal as a float unless it is a 64-bit integer.</summary>
+    private bool IsStoredAsFloat(object value) =>
+        _type.IsNumber
+        && value is BigDecimal number
+        && !long.TryParse(number.ToString(), CultureInfo.InvariantCulture, out _);
 
     private BigDecimal FitWhole(object value)
     {
@@ -187,7 +224,12 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
             throw Reject(value, "The decimals would be lost.");
         }
 
-        return (value as BigDecimal?)?.WithScale(0) ?? new BigDecimal(new BigInteger(Convert.ToDouble(value, CultureInfo.InvariantCulture)), 0);
+        if (value is BigDecimal number)
+        {
+            return number.WithScale(0);
+        }
+
+        return new BigDecimal(new BigInteger(Convert.ToDouble(value, CultureInfo.InvariantCulture)), 0);
     }
 
     private object FitDecimal(object value)
@@ -235,9 +277,9 @@ internal sealed class ColumnWriter(Dialect dialect, TableName table, Column colu
             throw Reject(value, "The number is out of range.");
         }
 
-        var kept = Exact(stored);
-        var scale = Math.Max(exact.Scale, kept.Scale);
-        if (exact.WithScale(scale) != kept.WithScale(scale))
+        var rounded = Exact(stored);
+        var scale = Math.Max(exact.Scale, rounded.Scale);
+        if (exact.WithScale(scale) != rounded.WithScale(scale))
         {
             if (value is long && !isSingle)
             {

@@ -33,9 +33,8 @@ internal static class DebeziumTypes
     /// <returns>Null for other types, and where the column has the underlying type: a column of numbers gets a time's number.</returns>
     public static Func<object, object>? FindConversion(Schema schema, TypeName name, ColumnType column) => (schema.Name, schema.Type) switch
     {
-        (VariableDecimal, SchemaType.Struct) => column.IsNumber || name.Word.Equals(DecimalText, StringComparison.OrdinalIgnoreCase)
-            ? value => DecimalOf((Struct)value)
-            : value => JsonText.Of(value, schema),
+        (VariableDecimal, SchemaType.Struct) when IsDecimalColumn(name, column) => value => DecimalOf((Struct)value),
+        (VariableDecimal, SchemaType.Struct) => value => JsonText.Of(value, schema),
         _ when column.IsNumber => null,
         ($"{Time}Date", SchemaType.Int32) => value => WideTime.OfDays((int)value).ToString(""),
         ($"{Time}Time", SchemaType.Int32) => value => TimeOfDay((int)value * TimeSpan.TicksPerMillisecond),
@@ -55,6 +54,9 @@ internal static class DebeziumTypes
         _ => null,
     };
 
+    private static bool IsDecimalColumn(TypeName name, ColumnType column) =>
+        column.IsNumber || name.Word.Equals(DecimalText, StringComparison.OrdinalIgnoreCase);
+
     private static BigDecimal DecimalOf(Struct value)
     {
         if (value["value"] is not byte[] digits || value["scale"] is not int scale)
@@ -69,17 +71,21 @@ internal static class DebeziumTypes
     private static string TimeOfDay(long ticks)
     {
         var time = new TimeSpan(ticks).Duration();
-        return string.Create(CultureInfo.InvariantCulture, $"{(ticks < 0 ? "-" : "")}{(long)time.TotalHours:00}:{time:mm\\:ss\\.fffffff}")
-            .TrimEnd('0').TrimEnd('.');
+        var sign = ticks < 0 ? "-" : "";
+        var text = string.Create(CultureInfo.InvariantCulture, $"{sign}{(long)time.TotalHours:00}:{time:mm\\:ss\\.fffffff}");
+        return text.TrimEnd('0').TrimEnd('.');
     }
 
     /// <summary>A string without an offset: the number is the reading of a clock, which no time zone may shift.</summary>
     private static string Timestamp(long count, long perSecond)
     {
         // The infinite times have the same numbers in every unit.
-        var time = WideTime.OfMilliseconds(count) is { IsInfinite: true } infinite
-            ? infinite
-            : new WideTime((Int128)count * TimeSpan.TicksPerSecond / perSecond);
+        var time = WideTime.OfMilliseconds(count);
+        if (!time.IsInfinite)
+        {
+            time = new WideTime((Int128)count * TimeSpan.TicksPerSecond / perSecond);
+        }
+
         return time.ToString(" HH:mm:ss.FFFFFFF");
     }
 

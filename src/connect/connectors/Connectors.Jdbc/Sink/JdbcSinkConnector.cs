@@ -10,10 +10,16 @@ public sealed class JdbcSinkConnector : SinkConnector
 
     public override IEnumerable<ConfigFile> FindFiles(ConfigValues config) => DatabaseFiles.Find(config, Databases);
 
-    public override string? FindOwnOffsets(IReadOnlyDictionary<string, string?> settings) =>
-        bool.TryParse(settings.GetValueOrDefault(SinkSettings.ExactlyOnceKey), out var isOn) && isOn
-            ? $"the table {settings.GetValueOrDefault(SinkSettings.OffsetTableKey) ?? "milena_offsets"}"
-            : null;
+    public override string? FindOwnOffsets(IReadOnlyDictionary<string, string?> settings)
+    {
+        if (!bool.TryParse(settings.GetValueOrDefault(SinkSettings.ExactlyOnceKey), out var isExactlyOnce) || !isExactlyOnce)
+        {
+            return null;
+        }
+
+        var table = settings.GetValueOrDefault(SinkSettings.OffsetTableKey) ?? "milena_offsets";
+        return $"the table {table}";
+    }
 
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation)
     {

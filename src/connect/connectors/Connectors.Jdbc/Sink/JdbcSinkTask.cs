@@ -63,14 +63,22 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
 
     protected override Task StartAsync(ConfigValues config, CancellationToken cancellation)
     {
-        (_database, _settings) = (Database.From(config, installed), SinkSettings.From(config));
-        (_factory, _tables) = (new RowFactory(_settings, _database.Dialect), new TableManager(_settings, _database.Dialect, Context));
+        _database = Database.From(config, installed);
+        _settings = SinkSettings.From(config);
+        _factory = new RowFactory(_settings, _database.Dialect);
+        _tables = new TableManager(_settings, _database.Dialect, Context);
         _writer = new RowWriter(_database.Dialect, _tables);
-        _offsets = config.GetBoolean(SinkSettings.ExactlyOnceKey)
-            ? new OffsetTable(_database.Dialect, config.GetString(SinkSettings.OffsetTableKey), Context.ConnectorName)
-            : null;
-        var limit = config.Find(SinkSettings.RetriesKey) is null ? (int?)null : config.GetInt(SinkSettings.RetriesKey);
-        _retries = config.Find(SourceConfig.Attempts) is null ? limit : Math.Min(limit ?? int.MaxValue, config.GetInt(SourceConfig.Attempts) - 1);
+        if (config.GetBoolean(SinkSettings.ExactlyOnceKey))
+        {
+            _offsets = new OffsetTable(_database.Dialect, config.GetString(SinkSettings.OffsetTableKey), Context.ConnectorName);
+        }
+
+        _retries = config.Find(SinkSettings.RetriesKey) is null ? null : config.GetInt(SinkSettings.RetriesKey);
+        if (config.Find(SourceConfig.Attempts) is not null)
+        {
+            _retries = Math.Min(_retries ?? int.MaxValue, config.GetInt(SourceConfig.Attempts) - 1);
+        }
+
         return Task.CompletedTask;
     }
 
@@ -81,7 +89,8 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
             var unwritten = new List<SinkRecord>(records.Count);
             foreach (var record in records)
             {
-                if (record.Origin.Offset >= (await WrittenAsync(PartitionOf(record), cancellation) ?? 0))
+                var nextOffset = await WrittenAsync(PartitionOf(record), cancellation) ?? 0;
+                if (record.Origin.Offset >= nextOffset)
                 {
                     unwritten.Add(record);
                 }
@@ -96,9 +105,13 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         catch (Exception e) when (e is not ConnectException && IsTemporary(e) && !cancellation.IsCancellationRequested)
         {
             await DisconnectAsync();
-            throw _failures++ >= _retries
-                ? new ConnectException($"{_database.Where} was away {_failures} times ({SinkSettings.RetriesKey}): {Reasons.Of(e)}", e)
-                : new RetriableException(Reasons.Of(e), e);
+            _failures++;
+            if (_retries is { } maxRetries && _failures > maxRetries)
+            {
+                throw new ConnectException($"{_database.Where} was away {_failures} times ({SinkSettings.RetriesKey}): {Reasons.Of(e)}", e);
+            }
+
+            throw new RetriableException(Reasons.Of(e), e);
         }
         catch (DbException e)
         {
@@ -123,12 +136,12 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
     /// <exception cref="BatchRejectedException">Nothing was written, and the halves may be tried.</exception>
     private async Task CommitAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
-        bool mayWrite;
+        bool wasWritten;
         try
         {
-            mayWrite = await TryWriteAsync(records, isDryRun: false, cancellation);
+            wasWritten = await TryWriteAsync(records, isDryRun: false, cancellation);
         }
-        catch (Exception e) when (!_hasFreshTables && (e is BatchRejectedException || (e is DbException && !IsTemporary(e))))
+        catch (Exception e) when (!_hasFreshTables && MayBeCausedByChangedTable(e))
         {
             // A table may have changed since its statements were built.
             _tables.Forget();
@@ -142,7 +155,7 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
             throw new ConnectException($"{_database.Where} refuses {records.Count} records: {e.Message}", e);
         }
 
-        if (!mayWrite)
+        if (!wasWritten)
         {
             throw new BatchRejectedException("A table without transactions takes one row at a time.");
         }
@@ -151,13 +164,13 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
     /// <summary>Finds the record that fails the task, and writes nothing. Each dry run includes the rows before its part.</summary>
     private Task RejectFirstBadRecordAsync(IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
-        var good = 0;
+        var validCount = 0;
         return BatchSplitter.WriteAsync(
             records,
             async part =>
             {
-                await TryWriteAsync([.. records.Take(good + part.Count)], isDryRun: true, cancellation);
-                good += part.Count;
+                await TryWriteAsync([.. records.Take(validCount + part.Count)], isDryRun: true, cancellation);
+                validCount += part.Count;
             },
             (record, error) => RejectAsync(record, error, cancellation));
     }
@@ -178,7 +191,8 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
                     continue;
                 }
 
-                if (!statements.HasTransactions && (records.Count > 1 || isDryRun))
+                var mayNeedRollback = records.Count > 1 || isDryRun;
+                if (!statements.HasTransactions && mayNeedRollback)
                 {
                     return false;
                 }
@@ -186,29 +200,39 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
                 rows.Add(row);
             }
 
-            await TransactAsync(rows, isDryRun ? null : records, cancellation);
+            var completedRecords = isDryRun ? null : records;
+            await TransactAsync(rows, completedRecords, cancellation);
             return true;
         }
         catch (Exception e) when (IsDataError(e))
         {
-            throw new BatchRejectedException(rows is [var row] ? await _writer.ExplainAsync(connection, row, e, cancellation) : e.Message, e);
+            var message = e.Message;
+            if (rows.Count == 1)
+            {
+                message = await _writer.ExplainAsync(connection, rows[0], e, cancellation);
+            }
+
+            throw new BatchRejectedException(message, e);
         }
     }
 
-    /// <param name="done">The records whose offsets are stored with the rows. If null, the transaction is rolled back.</param>
-    private async Task TransactAsync(IReadOnlyList<Row> rows, IReadOnlyList<SinkRecord>? done, CancellationToken cancellation)
+    /// <param name="completedRecords">The records whose offsets are stored with the rows. If null, the transaction is rolled back.</param>
+    private async Task TransactAsync(IReadOnlyList<Row> rows, IReadOnlyList<SinkRecord>? completedRecords, CancellationToken cancellation)
     {
         var connection = await ConnectAsync(cancellation);
         await using var transaction = await connection.BeginTransactionAsync(cancellation);
         await _writer.WriteAsync(connection, transaction, rows, cancellation);
-        if (done is null)
+        if (completedRecords is null)
         {
             await transaction.RollbackAsync(cancellation);
             return;
         }
 
-        var next = (_offsets is null ? [] : done).GroupBy(PartitionOf).ToDictionary(group => group.Key, group => group.Last().Origin.Offset + 1);
-        foreach (var (partition, offset) in next)
+        var trackedRecords = _offsets is null ? [] : completedRecords;
+        var nextOffsets = trackedRecords
+            .GroupBy(PartitionOf)
+            .ToDictionary(group => group.Key, group => group.Last().Origin.Offset + 1);
+        foreach (var (partition, offset) in nextOffsets)
         {
             if (!await _offsets!.TryMoveAsync(connection, transaction, partition, _written[partition], offset, cancellation))
             {
@@ -219,7 +243,7 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         }
 
         await transaction.CommitAsync(cancellation);
-        foreach (var (partition, offset) in next)
+        foreach (var (partition, offset) in nextOffsets)
         {
             _written[partition] = offset;
         }
@@ -232,7 +256,8 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
         {
             var connection = await ConnectAsync(cancellation);
             await _offsets.CreateAsync(connection, cancellation);
-            next = _written[partition] = await _offsets.FindAsync(connection, partition, cancellation);
+            next = await _offsets.FindAsync(connection, partition, cancellation);
+            _written[partition] = next;
         }
 
         return next;
@@ -283,6 +308,13 @@ internal sealed class JdbcSinkTask(IEnumerable<DatabaseDialect> installed) : Bat
     {
         DbException failure => _database.Dialect.IsDataError(failure),
         _ => error is DataException or InvalidCastException or OverflowException or FormatException,
+    };
+
+    private bool MayBeCausedByChangedTable(Exception error) => error switch
+    {
+        BatchRejectedException => true,
+        DbException => !IsTemporary(error),
+        _ => false,
     };
 
     private bool IsTemporary(Exception error) => _database.Dialect.IsTransient(error) || _connection is { State: not ConnectionState.Open };

@@ -22,7 +22,7 @@ internal static class JsonText
         var fields = map
             .Select(pair => (
                 Name: Convert.ToString(pair.Key, CultureInfo.InvariantCulture)!,
-                Value: pair.Value is Struct or IReadOnlyDictionary<object, object?> or IReadOnlyList<object?> ? Of(pair.Value) : pair.Value))
+                Value: SerializeIfNested(pair.Value)))
             .ToList();
         var result = new Struct(Schema.OfStruct(null, [.. fields.Select(field => new Field(field.Name, SchemaOf(field.Value).Optional()))]));
         foreach (var (name, item) in fields)
@@ -34,4 +34,7 @@ internal static class JsonText
     }
 
     public static Schema SchemaOf(object? value) => value is null or Struct ? Schema.String : PlainSchemas.Find(value) ?? Schema.String;
+
+    private static object? SerializeIfNested(object? value) =>
+        value is Struct or IReadOnlyDictionary<object, object?> or IReadOnlyList<object?> ? Of(value) : value;
 }

@@ -6,12 +6,15 @@ namespace Milena.Connectors.Jdbc;
 /// <summary>Stores a sink connector's offsets in a table, in the same transactions as its rows.</summary>
 internal sealed class OffsetTable(Dialect dialect, string name, string connector)
 {
+    private const int MaxNameLength = 200;
+
+    /// <summary>Some databases from packages, such as Firebird, have keys of only 2 KB.</summary>
+    private const int MaxNameLengthOfInstalledDialects = 150;
+
     private readonly TableName _table = dialect.ParseName(name);
 
-    /// <summary>The length of the column for the connector's name. Some databases, such as Firebird, have keys of only 2 KB.</summary>
-    private readonly int _maxNameLength = dialect is not InstalledDialect ? 200
-        : connector.Length <= 150 ? 150
-        : throw new ConfigException($"With {SinkSettings.ExactlyOnceKey}, the name of a connector for {dialect.Name} may have 150 characters.");
+    /// <summary>The length of the column for the connector's name.</summary>
+    private readonly int _maxNameLength = ChooseNameLength(dialect, connector);
 
     public async Task CreateAsync(DbConnection connection, CancellationToken cancellation)
     {
@@ -46,9 +49,8 @@ internal sealed class OffsetTable(Dialect dialect, string name, string connector
         await using var command = connection.CreateCommand();
         command.CommandText =
             $"SELECT {dialect.Quote("next_offset")} FROM {dialect.Quote(_table)} WHERE {Where(new Parameters(dialect, command), partition)}";
-        return await command.ExecuteScalarAsync(cancellation) is { } value and not DBNull
-            ? Convert.ToInt64(value, CultureInfo.InvariantCulture)
-            : null;
+        var value = await command.ExecuteScalarAsync(cancellation);
+        return value is null or DBNull ? null : Convert.ToInt64(value, CultureInfo.InvariantCulture);
     }
 
     /// <param name="last">The offset that this task expects in the table; null for none.</param>
@@ -60,12 +62,19 @@ internal sealed class OffsetTable(Dialect dialect, string name, string connector
         var parameters = new Parameters(dialect, command);
         var offset = dialect.Quote("next_offset");
         command.Transaction = transaction;
-        command.CommandText = last is null
-            ? Dialect.Insert(
-                dialect.Quote(_table), [dialect.Quote("connector"), dialect.Quote("topic"), dialect.Quote("partition_id"), offset],
-                [parameters.Add(connector), parameters.Add(partition.Topic), parameters.Add(partition.Partition), parameters.Add(next)])
-            : $"UPDATE {dialect.Quote(_table)} SET {offset} = {parameters.Add(next)} "
+        if (last is null)
+        {
+            command.CommandText = Dialect.Insert(
+                dialect.Quote(_table),
+                [dialect.Quote("connector"), dialect.Quote("topic"), dialect.Quote("partition_id"), offset],
+                [parameters.Add(connector), parameters.Add(partition.Topic), parameters.Add(partition.Partition), parameters.Add(next)]);
+        }
+        else
+        {
+            command.CommandText = $"UPDATE {dialect.Quote(_table)} SET {offset} = {parameters.Add(next)} "
                 + $"WHERE {Where(parameters, partition)} AND {offset} = {parameters.Add(last)}";
+        }
+
         try
         {
             return await command.ExecuteNonQueryAsync(cancellation) == 1;
@@ -74,6 +83,23 @@ internal sealed class OffsetTable(Dialect dialect, string name, string connector
         {
             return false;
         }
+    }
+
+    private static int ChooseNameLength(Dialect dialect, string connector)
+    {
+        if (dialect is not InstalledDialect)
+        {
+            return MaxNameLength;
+        }
+
+        if (connector.Length > MaxNameLengthOfInstalledDialects)
+        {
+            throw new ConfigException(
+                $"With {SinkSettings.ExactlyOnceKey}, the name of a connector for {dialect.Name} "
+                + $"may have {MaxNameLengthOfInstalledDialects} characters.");
+        }
+
+        return MaxNameLengthOfInstalledDialects;
     }
 
     private string Where(Parameters parameters, SinkPartition partition) =>

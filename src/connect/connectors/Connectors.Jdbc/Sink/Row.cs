@@ -48,6 +48,13 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
                 $"A row is made of fields or of a text, and the record's value is {record.ValueSchema?.ToString() ?? value!.GetType().Name}.");
         }
 
+        var plan = GetOrCreatePlan(keySchema, valueSchema);
+        var values = plan.Read.Select(read => ToColumn(read(record, key, value)));
+        return new Row(record, TableOf(record.Topic), plan.Shape, [.. values], isDelete);
+    }
+
+    private Plan GetOrCreatePlan(Schema? keySchema, Schema? valueSchema)
+    {
         if (!_plans.TryGetValue((keySchema, valueSchema), out var plan))
         {
             if (_plans.Count >= MaxShapes)
@@ -55,17 +62,19 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
                 _plans.Clear();
             }
 
-            plan = _plans[(keySchema, valueSchema)] = Prepare(keySchema, valueSchema);
+            plan = Prepare(keySchema, valueSchema);
+            _plans[(keySchema, valueSchema)] = plan;
         }
 
-        return new Row(record, TableOf(record.Topic), plan.Shape, [.. plan.Read.Select(read => ToColumn(read(record, key, value)))], isDelete);
+        return plan;
     }
 
     private TableName TableOf(string topic)
     {
         if (!_tables.TryGetValue(topic, out var table))
         {
-            table = _tables[topic] = dialect.ParseName(settings.TableFormat.Replace("${topic}", topic, StringComparison.Ordinal));
+            table = dialect.ParseName(settings.TableFormat.Replace("${topic}", topic, StringComparison.Ordinal));
+            _tables[topic] = table;
         }
 
         return table;
@@ -74,28 +83,25 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
     private Plan Prepare(Schema? key, Schema? value)
     {
         var keys = new List<SinkColumn>();
-        var read = new List<Reading>();
+        var readers = new List<Reading>();
         switch (settings.Keys)
         {
             case KeyMode.Kafka:
                 var names = settings.KeyFields.Count == 3 ? settings.KeyFields : KafkaColumns;
-                Add(names[0], Schema.String, (record, _, _) => record.Origin.Topic);
-                Add(names[1], Schema.Int32, (record, _, _) => record.Origin.Partition);
-                Add(names[2], Schema.Int64, (record, _, _) => record.Origin.Offset);
+                AddKeyColumn(names[0], Schema.String, (record, _, _) => record.Origin.Topic);
+                AddKeyColumn(names[1], Schema.Int32, (record, _, _) => record.Origin.Partition);
+                AddKeyColumn(names[2], Schema.Int64, (record, _, _) => record.Origin.Offset);
                 break;
             case KeyMode.RecordKey when key!.Type == SchemaType.Struct:
-                AddFields(key, (_, from, _) => from);
+                AddKeyFields(key, (_, recordKey, _) => recordKey);
+                break;
+            case KeyMode.RecordKey when settings.KeyFields.Count == 1:
+                AddKeyColumn(settings.KeyFields[0], key, (_, recordKey, _) => recordKey);
                 break;
             case KeyMode.RecordKey:
-                Add(
-                    settings.KeyFields is [var name]
-                        ? name
-                        : throw new DataException($"The record's key is a single value: name its column in {SinkSettings.KeyFieldsKey}."),
-                    key,
-                    (_, from, _) => from);
-                break;
+                throw new DataException($"The record's key is a single value: name its column in {SinkSettings.KeyFieldsKey}.");
             case KeyMode.RecordValue when value?.Type == SchemaType.Struct:
-                AddFields(value, (_, _, from) => from);
+                AddKeyFields(value, (_, _, recordValue) => recordValue);
                 break;
             case KeyMode.RecordValue:
                 throw new DataException($"The record's value has no fields, and {SinkSettings.KeyModeKey}=record_value needs them.");
@@ -104,19 +110,21 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
         var others = new List<SinkColumn>();
         if (value is { Type: SchemaType.Struct })
         {
-            foreach (var (field, index) in value.Fields.Select((field, index) => (field, index)))
+            foreach (var (index, field) in value.Fields.Index())
             {
-                if (keys.All(column => column.Name != field.Name) && (settings.Fields.Count == 0 || settings.Fields.Contains(field.Name)))
+                var isKey = keys.Exists(column => column.Name == field.Name);
+                var isIncluded = settings.Fields.Count == 0 || settings.Fields.Contains(field.Name);
+                if (isIncluded && !isKey)
                 {
                     others.Add(new SinkColumn(field.Name, ColumnSchema(field.Schema)));
-                    read.Add((_, _, from) => FieldOf((Struct)from!, field.Name, index));
+                    readers.Add((_, _, recordValue) => FieldOf((Struct)recordValue!, field.Name, index));
                 }
             }
         }
         else if (value is not null)
         {
             others.Add(new SinkColumn(settings.TextColumn, Schema.String.Optional()));
-            read.Add((_, _, from) => from);
+            readers.Add((_, _, recordValue) => recordValue);
         }
 
         if (keys.Count + others.Count <= 0)
@@ -124,39 +132,52 @@ internal sealed class RowFactory(SinkSettings settings, Dialect dialect)
             throw new DataException("The record has no field to write.");
         }
 
-        return new Plan(new RowShape(keys, others), read);
+        return new Plan(new RowShape(keys, others), readers);
 
-        void Add(string name, Schema schema, Reading reading)
+        void AddKeyColumn(string name, Schema schema, Reading reading)
         {
             keys.Add(new SinkColumn(name, ColumnSchema(schema)));
-            read.Add(reading);
+            readers.Add(reading);
         }
 
-        void AddFields(Schema schema, Reading source)
+        void AddKeyFields(Schema schema, Reading source)
         {
-            foreach (var name in settings.KeyFields.Count > 0 ? settings.KeyFields : [.. schema.Fields.Select(field => field.Name)])
+            var fieldNames = settings.KeyFields.Count > 0 ? settings.KeyFields : schema.Fields.Select(field => field.Name);
+            foreach (var name in fieldNames)
             {
                 var index = schema.IndexOf(name);
-                Add(
+                if (index < 0)
+                {
+                    var part = settings.Keys == KeyMode.RecordKey ? "key" : "value";
+                    throw new DataException(
+                        $"{SinkSettings.KeyFieldsKey} names '{name}', and the record's {part} has no such field.");
+                }
+
+                AddKeyColumn(
                     name,
-                    index < 0
-                        ? throw new DataException(
-                            $"{SinkSettings.KeyFieldsKey} names '{name}', "
-                            + $"and the record's {(settings.Keys == KeyMode.RecordKey ? "key" : "value")} has no such field.")
-                        : schema.Fields[index].Schema,
+                    schema.Fields[index].Schema,
                     (record, key, value) => FieldOf((Struct)source(record, key, value)!, name, index));
             }
         }
     }
 
-    private object? FieldOf(Struct from, string name, int index) =>
-        ToColumn(settings.UsesDefaults ? from[index] : from.WithoutDefault(name), from.Schema.Fields[index].Schema);
+    private object? FieldOf(Struct source, string name, int index)
+    {
+        var value = settings.UsesDefaults ? source[index] : source.WithoutDefault(name);
+        return ToColumn(value, source.Schema.Fields[index].Schema);
+    }
 
     /// <summary>Structs, arrays and maps are written as JSON strings, except for the struct that is a decimal.</summary>
-    private static Schema ColumnSchema(Schema schema) =>
-        schema is { Type: SchemaType.Struct or SchemaType.Array or SchemaType.Map, Name: not DebeziumTypes.VariableDecimal }
-            ? Schema.String with { IsOptional = schema.IsOptional }
-            : schema;
+    private static Schema ColumnSchema(Schema schema)
+    {
+        var isNested = schema.Type is SchemaType.Struct or SchemaType.Array or SchemaType.Map;
+        if (isNested && schema.Name != DebeziumTypes.VariableDecimal)
+        {
+            return Schema.String with { IsOptional = schema.IsOptional };
+        }
+
+        return schema;
+    }
 
     private static object? ToColumn(object? value, Schema? schema = null) => value switch
     {

@@ -34,14 +34,16 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
         {
             foreach (var row in rows)
             {
-                if (await StatementOfAsync(connection, row, cancellation) is not ({ } statement, var statements))
+                var (statement, statements) = await StatementOfAsync(connection, row, cancellation);
+                if (statement is null)
                 {
                     continue;
                 }
 
                 if (!commands.TryGetValue(statement, out var command))
                 {
-                    command = commands[statement] = connection.CreateCommand();
+                    command = connection.CreateCommand();
+                    commands[statement] = command;
                     command.CommandText = statement;
                     command.Transaction = transaction;
                 }
@@ -88,10 +90,11 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
     {
         await using var batch = connection.CreateBatch();
         batch.Transaction = transaction;
-        var content = 0L;
+        var batchBytes = 0L;
         foreach (var row in rows)
         {
-            if (await StatementOfAsync(connection, row, cancellation) is not ({ } statement, var statements))
+            var (statement, statements) = await StatementOfAsync(connection, row, cancellation);
+            if (statement is null)
             {
                 continue;
             }
@@ -102,18 +105,19 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
                 throw new DataException($"The row has {size} bytes, and the server takes {MaxMessageLength} at once.");
             }
 
-            if (batch.BatchCommands.Count == MaxStatements || (content > 0 && content + size > Math.Min(MaxContent, MaxMessageLength)))
+            var exceedsSizeLimit = batchBytes > 0 && batchBytes + size > Math.Min(MaxContent, MaxMessageLength);
+            if (batch.BatchCommands.Count == MaxStatements || exceedsSizeLimit)
             {
                 await batch.ExecuteNonQueryAsync(cancellation);
                 batch.BatchCommands.Clear();
-                content = 0;
+                batchBytes = 0;
             }
 
             var command = batch.CreateBatchCommand();
             command.CommandText = statement;
             SetValues(command.Parameters, row, statements);
             batch.BatchCommands.Add(command);
-            content += size;
+            batchBytes += size;
         }
 
         if (batch.BatchCommands.Count > 0)
@@ -132,18 +136,26 @@ internal sealed class RowWriter(Dialect dialect, TableManager tables)
 
     /// <summary>Finds the statement for a row. Its table was already prepared before the transaction, because DDL would commit it.</summary>
     private async ValueTask<(string? Sql, TableStatements Statements)> StatementOfAsync(
-        DbConnection connection, Row row, CancellationToken cancellation) =>
-        await tables.PrepareAsync(connection, row, cancellation) is { } statements
-            ? (row.IsDelete ? statements.Delete : statements.Write, statements)
-            : (null, new TableStatements(null, null, []));
+        DbConnection connection, Row row, CancellationToken cancellation)
+    {
+        var statements = await tables.PrepareAsync(connection, row, cancellation);
+        if (statements is null)
+        {
+            return (null, new TableStatements(null, null, []));
+        }
+
+        var sql = row.IsDelete ? statements.Delete : statements.Write;
+        return (sql, statements);
+    }
 
     private void SetValues(DbParameterCollection parameters, Row row, TableStatements statements)
     {
         var columns = statements.Columns;
-        var (first, count) = row.IsDelete ? (0, row.Shape.Keys.Count) : (statements.FirstWritten, columns.Count);
-        for (var place = 0; place < count; place++)
+        var first = row.IsDelete ? 0 : statements.FirstWritten;
+        var count = row.IsDelete ? row.Shape.Keys.Count : columns.Count;
+        for (var position = 0; position < count; position++)
         {
-            var index = (first + place) % count;
+            var index = (first + position) % count;
             var parameter = dialect.Factory.CreateParameter()!;
             parameter.ParameterName = dialect.ParameterName(index);
             columns[index].Set(parameter, row.Values[index]);

@@ -39,16 +39,7 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
 
     private async Task<TableStatements?> MakeAsync(DbConnection connection, Row row, CancellationToken cancellation)
     {
-        var table = row.Table;
-        var shape = row.Shape;
-        var columns = await dialect.ListColumnsAsync(connection, table, cancellation);
-        if (columns.Count == 0 && dialect.Folded(table) is var folded && folded != table
-            && await dialect.ListColumnsAsync(connection, folded, cancellation) is { Count: > 0 } found)
-        {
-            table = folded;
-            columns = found;
-        }
-
+        var (table, columns) = await FindTableAsync(connection, row.Table, cancellation);
         if (columns.Count == 0)
         {
             if (row.IsDelete)
@@ -56,46 +47,83 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
                 return null;
             }
 
-            if (!settings.Creates)
-            {
-                throw new ConnectException($"The table {table} is missing. {SinkSettings.CreatesKey}=true creates it.");
-            }
-
-            var keys = shape.Keys.Count == 0 ? "" : $", PRIMARY KEY ({string.Join(", ", shape.Keys.Select(column => dialect.Quote(column.Name)))})";
-            columns = await ChangeAsync(
-                connection, table,
-                $"CREATE TABLE {dialect.Quote(table)} "
-                + $"({string.Join(", ", shape.Keys.Select(column => Define(column, isKey: true))
-                    .Concat(shape.Others.Select(column => Define(column, isKey: false))))}{keys})",
-                shape, cancellation);
+            columns = await CreateTableAsync(connection, table, row.Shape, cancellation);
         }
 
-        if (Missing(columns, shape) is { Count: > 0 } missing)
+        columns = await AddMissingColumnsAsync(connection, table, row.Shape, columns, cancellation);
+        var statements = Write(table, row.Shape, columns);
+        return statements with { HasTransactions = await dialect.HasTransactionsAsync(connection, table, cancellation) };
+    }
+
+    /// <summary>Looks for a table by its exact name, and then by the name that it has if created without quotes.</summary>
+    /// <returns>The given name and no columns if the table is missing.</returns>
+    private async Task<(TableName Name, IReadOnlyList<Column> Columns)> FindTableAsync(
+        DbConnection connection, TableName table, CancellationToken cancellation)
+    {
+        var columns = await dialect.ListColumnsAsync(connection, table, cancellation);
+        if (columns.Count > 0)
         {
-            if (!settings.Evolves)
-            {
-                throw new DataException(
-                    $"The table {table} has no column {string.Join(", ", missing.Select(column => column.Name))}. "
-                    + $"{SinkSettings.EvolvesKey}=true adds what is missing, and {SinkSettings.FieldsKey} leaves fields out.");
-            }
-
-            if (missing.FirstOrDefault(column => shape.Keys.Contains(column)) is { } key)
-            {
-                throw new ConnectException($"The table {table} has no column {key.Name}, and a primary key is never changed.");
-            }
-
-            // Every new column is nullable, because existing rows have no value for it.
-            foreach (var column in missing)
-            {
-                columns = await ChangeAsync(
-                    connection, table,
-                    $"ALTER TABLE {dialect.Quote(table)} ADD {Define(column with { Schema = column.Schema.Optional() }, isKey: false)}",
-                    new RowShape([], [column]),
-                    cancellation);
-            }
+            return (table, columns);
         }
 
-        return Write(table, shape, columns) with { HasTransactions = await dialect.HasTransactionsAsync(connection, table, cancellation) };
+        var folded = dialect.Folded(table);
+        if (folded != table)
+        {
+            columns = await dialect.ListColumnsAsync(connection, folded, cancellation);
+        }
+
+        var name = columns.Count > 0 ? folded : table;
+        return (name, columns);
+    }
+
+    private async Task<IReadOnlyList<Column>> CreateTableAsync(
+        DbConnection connection, TableName table, RowShape shape, CancellationToken cancellation)
+    {
+        if (!settings.Creates)
+        {
+            throw new ConnectException($"The table {table} is missing. {SinkSettings.CreatesKey}=true creates it.");
+        }
+
+        List<string> definitions =
+        [
+            .. shape.Keys.Select(column => Define(column, isKey: true)),
+            .. shape.Others.Select(column => Define(column, isKey: false)),
+        ];
+        if (shape.Keys.Count > 0)
+        {
+            var keys = shape.Keys.Select(column => dialect.Quote(column.Name));
+            definitions.Add($"PRIMARY KEY ({string.Join(", ", keys)})");
+        }
+
+        var statement = $"CREATE TABLE {dialect.Quote(table)} ({string.Join(", ", definitions)})";
+        return await ChangeAsync(connection, table, statement, shape, cancellation);
+    }
+
+    private async Task<IReadOnlyList<Column>> AddMissingColumnsAsync(
+        DbConnection connection, TableName table, RowShape shape, IReadOnlyList<Column> columns, CancellationToken cancellation)
+    {
+        var missing = Missing(columns, shape);
+        if (missing.Count > 0 && !settings.Evolves)
+        {
+            throw new DataException(
+                $"The table {table} has no column {string.Join(", ", missing.Select(column => column.Name))}. "
+                + $"{SinkSettings.EvolvesKey}=true adds what is missing, and {SinkSettings.FieldsKey} leaves fields out.");
+        }
+
+        if (missing.FirstOrDefault(column => shape.Keys.Contains(column)) is { } key)
+        {
+            throw new ConnectException($"The table {table} has no column {key.Name}, and a primary key is never changed.");
+        }
+
+        // Every new column is nullable, because existing rows have no value for it.
+        foreach (var column in missing)
+        {
+            var definition = Define(column with { Schema = column.Schema.Optional() }, isKey: false);
+            var statement = $"ALTER TABLE {dialect.Quote(table)} ADD {definition}";
+            columns = await ChangeAsync(connection, table, statement, new RowShape([], [column]), cancellation);
+        }
+
+        return columns;
     }
 
     private TableStatements Write(TableName table, RowShape shape, IReadOnlyList<Column> columns)
@@ -105,17 +133,18 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
         var values = Enumerable.Range(0, keys.Count + others.Count).Select(dialect.Marker).ToList();
         var name = dialect.Quote(table);
         var where = string.Join(" AND ", keys.Select((column, index) => $"{column} = {values[index]}"));
+        var assignments = others.Zip(values[keys.Count..], (column, value) => $"{column} = {value}");
         var write = settings.Insert switch
         {
             InsertMode.Insert => Dialect.Insert(name, keys.Concat(others), values),
             InsertMode.Upsert => dialect.Upsert(name, keys, others, values),
-            _ => others.Count == 0
-                ? null
-                : $"UPDATE {name} SET {string.Join(", ", others.Zip(values[keys.Count..], (column, value) => $"{column} = {value}"))} WHERE {where}",
+            _ when others.Count == 0 => null,
+            _ => $"UPDATE {name} SET {string.Join(", ", assignments)} WHERE {where}",
         };
         var writers = shape.All.Select(field => new ColumnWriter(dialect, table, Find(columns, field.Name)!, field.Schema, settings.Clock, context));
-        return new TableStatements(
-            write, keys.Count == 0 ? null : $"DELETE FROM {name} WHERE {where}", [.. writers], settings.Insert == InsertMode.Update ? keys.Count : 0);
+        var delete = keys.Count == 0 ? null : $"DELETE FROM {name} WHERE {where}";
+        var firstWritten = settings.Insert == InsertMode.Update ? keys.Count : 0;
+        return new TableStatements(write, delete, [.. writers], firstWritten);
     }
 
     private async Task<IReadOnlyList<Column>> ChangeAsync(
@@ -137,7 +166,12 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
             }
 
             var message = $"The table {table} cannot be changed: {Reasons.Of(e)} ({statement})";
-            throw dialect.IsDataError(e) ? new DataException(message, e) : new ConnectException(message, e);
+            if (dialect.IsDataError(e))
+            {
+                throw new DataException(message, e);
+            }
+
+            throw new ConnectException(message, e);
         }
 
         return await dialect.ListColumnsAsync(connection, table, cancellation);
@@ -145,10 +179,16 @@ internal sealed class TableManager(SinkSettings settings, Dialect dialect, IPlug
 
     private string Define(SinkColumn column, bool isKey)
     {
-        var type = (column.Schema.Name == DebeziumTypes.VariableDecimal ? dialect.VariableDecimalColumn : null)
-            ?? dialect.ColumnFor(DebeziumTypes.ForNewColumn(column.Schema), isKey, DebeziumTypes.HasMicroseconds(column.Schema))
-            ?? throw new DataException($"{dialect.Name} has no type for the field '{column.Name}' ({column.Schema}).");
-        return $"{dialect.Quote(column.Name)} {type}{(isKey || !column.Schema.IsOptional ? " NOT NULL" : dialect.NullableColumn)}";
+        var schema = column.Schema;
+        var type = schema.Name == DebeziumTypes.VariableDecimal ? dialect.VariableDecimalColumn : null;
+        type ??= dialect.ColumnFor(DebeziumTypes.ForNewColumn(schema), isKey, DebeziumTypes.HasMicroseconds(schema));
+        if (type is null)
+        {
+            throw new DataException($"{dialect.Name} has no type for the field '{column.Name}' ({schema}).");
+        }
+
+        var nullability = isKey || !schema.IsOptional ? " NOT NULL" : dialect.NullableColumn;
+        return $"{dialect.Quote(column.Name)} {type}{nullability}";
     }
 
     private static IReadOnlyList<SinkColumn> Missing(IReadOnlyList<Column> columns, RowShape shape) =>

@@ -11,6 +11,7 @@ namespace Milena.Connectors.Jdbc;
 internal sealed class ColumnReader
 {
     private const int LongDigits = 18;
+    private const int UnsignedLongDigits = 20;
 
     /// <summary>A double preserves every decimal number of up to this many digits.</summary>
     private const int DoubleDigits = 15;
@@ -31,15 +32,18 @@ internal sealed class ColumnReader
         _ordinal = ordinal;
         _settings = settings;
         var name = TypeName.Parse(column.Type);
-        var type = name is { Word: "bigint", IsUnsigned: true }
-            && settings.Config.GetString(SourceConfig.UnsignedLongs).Equals("decimal", StringComparison.OrdinalIgnoreCase)
-            ? new ColumnType(ColumnKind.Decimal, 20)
-            : dialect.Classify(name);
-        (var schema, _read) = Map(type);
+        var readsAsDecimal = name is { Word: "bigint", IsUnsigned: true }
+            && settings.Config.GetString(SourceConfig.UnsignedLongs).Equals("decimal", StringComparison.OrdinalIgnoreCase);
+        var type = readsAsDecimal ? new ColumnType(ColumnKind.Decimal, UnsignedLongDigits) : dialect.Classify(name);
+        var (schema, read) = Map(type);
+        _read = read;
         Field = new Field(column.Name, column.IsNullable ? schema.Optional() : schema);
     }
 
     public Field Field { get; }
+
+    /// <summary>What the field gets in place of a date that does not exist.</summary>
+    private WideTime? InvalidDateSubstitute => _column.IsNullable ? default(WideTime?) : WithoutDate;
 
     /// <exception cref="DataException">The value does not fit the field's schema.</exception>
     public object? Read(DbDataReader row)
@@ -90,31 +94,43 @@ internal sealed class ColumnReader
     {
         var precision = type.Precision;
         var scale = type.Scale;
-        var isShort = precision is > 0 and <= LongDigits;
+        var fitsInt64 = precision is > 0 and <= LongDigits;
         var mapping = _settings.Numbers;
-        if (isShort && (mapping == NumberMapping.PrecisionOnly ? scale == 0 : mapping != NumberMapping.None && scale < 1))
+        var prefersInteger = mapping switch
+        {
+            NumberMapping.None => false,
+            NumberMapping.PrecisionOnly => scale == 0,
+            _ => scale <= 0,
+        };
+        if (fitsInt64 && prefersInteger)
         {
             return precision switch
             {
-                > 9 => (Schema.Int64, row => (long)Whole(row)),
-                > 4 => (Schema.Int32, row => (int)Whole(row)),
-                > 2 => (Schema.Int16, row => (short)Whole(row)),
-                _ => (Schema.Int8, row => (sbyte)Whole(row)),
+                > 9 => (Schema.Int64, row => (long)ReadInteger(row)),
+                > 4 => (Schema.Int32, row => (int)ReadInteger(row)),
+                > 2 => (Schema.Int16, row => (short)ReadInteger(row)),
+                _ => (Schema.Int8, row => (sbyte)ReadInteger(row)),
             };
         }
 
         // Oracle's plain NUMBER stays a decimal, as in Confluent's connector. It is the usual type of keys, which a double would round.
-        var hasFraction = scale > 0 && !(precision == 0 && scale > ColumnType.ScaleWithoutLimit);
-        if (hasFraction && (mapping == NumberMapping.BestFitEagerDouble || (mapping == NumberMapping.BestFit && (isShort || precision == 0))))
+        var isPlainOracleNumber = precision == 0 && scale > ColumnType.ScaleWithoutLimit;
+        var hasFraction = scale > 0 && !isPlainOracleNumber;
+        var mapsToDouble = mapping switch
+        {
+            NumberMapping.BestFitEagerDouble => hasFraction,
+            NumberMapping.BestFit when hasFraction => fitsInt64 || precision == 0,
+            NumberMapping.Plain => precision is > 0 and <= DoubleDigits,
+            _ => false,
+        };
+        if (mapsToDouble)
         {
             return (Schema.Float64, row => double.Parse(_dialect.ReadNumber(row, _ordinal), CultureInfo.InvariantCulture));
         }
 
         if (mapping == NumberMapping.Plain)
         {
-            return precision is > 0 and <= DoubleDigits
-                ? (Schema.Float64, row => double.Parse(_dialect.ReadNumber(row, _ordinal), CultureInfo.InvariantCulture))
-                : (Schema.String, row => _dialect.ReadNumber(row, _ordinal));
+            return (Schema.String, row => _dialect.ReadNumber(row, _ordinal));
         }
 
         var schema = LogicalTypes.DecimalSchema(scale);
@@ -128,24 +144,25 @@ internal sealed class ColumnReader
         };
         return (schema, row => BigDecimal.Parse(_dialect.ReadNumber(row, _ordinal)).WithScale(scale));
 
-        BigInteger Whole(DbDataReader row) => BigDecimal.Parse(_dialect.ReadNumber(row, _ordinal)).WithScale(0).Unscaled;
+        BigInteger ReadInteger(DbDataReader row) => BigDecimal.Parse(_dialect.ReadNumber(row, _ordinal)).WithScale(0).Unscaled;
     }
 
     private (Schema Schema, Func<DbDataReader, object?> Read) MapTime(bool isMoment)
     {
+        var plainFormat = isMoment ? "'T'HH:mm:ss.FFFFFFF'Z'" : "'T'HH:mm:ss.FFFFFFF";
         return _settings.Granularity switch
         {
-            "micros_long" => (Schema.Int64, row => ToInt64(Moment(row).Ticks / TimeSpan.TicksPerMicrosecond)),
-            "micros_string" => (Schema.String, row => (Moment(row).Ticks / TimeSpan.TicksPerMicrosecond).ToString(CultureInfo.InvariantCulture)),
-            "nanos_long" => (Schema.Int64, row => ToInt64(Moment(row).Ticks * TimeSpan.NanosecondsPerTick)),
-            "nanos_string" => (Schema.String, row => (Moment(row).Ticks * TimeSpan.NanosecondsPerTick).ToString(CultureInfo.InvariantCulture)),
-            "micros_iso_datetime_string" => (Schema.String, row => _settings.Clock.FromUtc(Moment(row)).ToString("'T'HH:mm:ss.ffffff")),
-            "nanos_iso_datetime_string" => (Schema.String, row => _settings.Clock.FromUtc(Moment(row)).ToString("'T'HH:mm:ss.fffffff'00'")),
-            SourceSettings.Plain => (Schema.String, row => FindTime(row)?.ToString(isMoment ? "'T'HH:mm:ss.FFFFFFF'Z'" : "'T'HH:mm:ss.FFFFFFF")),
-            _ => (LogicalTypes.TimestampSchema, row => (FindMoment(row) ?? (_column.IsNullable ? default(WideTime?) : WithoutDate))?.ToTimestamp()),
+            "micros_long" => (Schema.Int64, row => ToInt64(ReadInstant(row).Ticks / TimeSpan.TicksPerMicrosecond)),
+            "micros_string" => (Schema.String, row => (ReadInstant(row).Ticks / TimeSpan.TicksPerMicrosecond).ToString(CultureInfo.InvariantCulture)),
+            "nanos_long" => (Schema.Int64, row => ToInt64(ReadInstant(row).Ticks * TimeSpan.NanosecondsPerTick)),
+            "nanos_string" => (Schema.String, row => (ReadInstant(row).Ticks * TimeSpan.NanosecondsPerTick).ToString(CultureInfo.InvariantCulture)),
+            "micros_iso_datetime_string" => (Schema.String, row => _settings.Clock.FromUtc(ReadInstant(row)).ToString("'T'HH:mm:ss.ffffff")),
+            "nanos_iso_datetime_string" => (Schema.String, row => _settings.Clock.FromUtc(ReadInstant(row)).ToString("'T'HH:mm:ss.fffffff'00'")),
+            SourceSettings.Plain => (Schema.String, row => FindTime(row)?.ToString(plainFormat)),
+            _ => (LogicalTypes.TimestampSchema, row => (FindInstant(row) ?? InvalidDateSubstitute)?.ToTimestamp()),
         };
 
-        WideTime? FindMoment(DbDataReader row) => ReadTime(row) switch
+        WideTime? FindInstant(DbDataReader row) => ReadTime(row) switch
         {
             null => default(WideTime?),
             { } time when isMoment => Finite(time),
@@ -153,7 +170,7 @@ internal sealed class ColumnReader
             { } time => _settings.Clock.ToUtc(time),
         };
 
-        WideTime Moment(DbDataReader row) => FindMoment(row) ?? WithoutDate;
+        WideTime ReadInstant(DbDataReader row) => FindInstant(row) ?? WithoutDate;
 
         static long ToInt64(Int128 count)
         {
@@ -172,11 +189,18 @@ internal sealed class ColumnReader
     /// <summary>Clamps PostgreSQL's infinite times to the years 1 and 9999, which nearly every sink can store.</summary>
     private static WideTime Finite(WideTime time) => time.IsInfinite ? time.Clamped : time;
 
-    private static string TextOf(TimeSpan time) => time < TimeSpan.Zero
-        ? $"-{TextOf(-time)}"
-        : string.Create(CultureInfo.InvariantCulture, $"{(long)time.TotalHours:00}:{new TimeOnly(time.Ticks % TimeSpan.TicksPerHour):mm:ss.FFFFFFF}");
+    private static string TextOf(TimeSpan time)
+    {
+        if (time < TimeSpan.Zero)
+        {
+            return $"-{TextOf(-time)}";
+        }
 
-    private WideTime? FindTime(DbDataReader row) => ReadTime(row) ?? (_column.IsNullable ? default(WideTime?) : WithoutDate);
+        var withinHour = new TimeOnly(time.Ticks % TimeSpan.TicksPerHour);
+        return string.Create(CultureInfo.InvariantCulture, $"{(long)time.TotalHours:00}:{withinHour:mm:ss.FFFFFFF}");
+    }
+
+    private WideTime? FindTime(DbDataReader row) => ReadTime(row) ?? InvalidDateSubstitute;
 
     private WideTime? ReadTime(DbDataReader row)
     {
@@ -198,15 +222,27 @@ internal sealed class ColumnReader
 
     /// <remarks>The value is checked, because SQLite can store fractions and strings in integer columns.</remarks>
     private object ReadWhole<T>(DbDataReader row)
-        where T : IBinaryInteger<T> => Value(row) switch
+        where T : IBinaryInteger<T>
+    {
+        var value = Value(row);
+        if (value is T)
         {
-            T same => same,
-            (bool or byte or ushort or uint or ulong and <= long.MaxValue) and var other =>
-                T.CreateChecked(Convert.ToInt64(other, CultureInfo.InvariantCulture)),
-            var other => T.TryParse(Convert.ToString(other, CultureInfo.InvariantCulture), CultureInfo.InvariantCulture, out var number)
-                ? number
-                : throw new DataException($"{Reasons.Show(other)} is no whole number in its range."),
-        };
+            return value;
+        }
+
+        if (value is bool or byte or ushort or uint or (ulong and <= long.MaxValue))
+        {
+            return T.CreateChecked(Convert.ToInt64(value, CultureInfo.InvariantCulture));
+        }
+
+        var text = Convert.ToString(value, CultureInfo.InvariantCulture);
+        if (!T.TryParse(text, CultureInfo.InvariantCulture, out var number))
+        {
+            throw new DataException($"{Reasons.Show(value)} is no whole number in its range.");
+        }
+
+        return number;
+    }
 
     private object? ReadText(DbDataReader row) => Value(row) switch
     {

@@ -40,76 +40,57 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
             ?? NullIfEmpty(settings.Config.Find(SourceConfig.Counter));
         var timeNames = ColumnMappings.Find(settings.Config, SourceConfig.TimesMapping, table)
             ?? [.. settings.Config.GetList(SourceConfig.Times).Where(name => name.Length > 0)];
-        var key = columns.Where(column => column.IsKey).ToList() is [var only] && IsWhole(only) ? only : null;
-        var counter = counterName is null ? columns.FirstOrDefault(column => column.IsAutoIncrement) : Find(counterName);
-        IReadOnlyList<Column> times = timeNames.Count == 0 ? GuessTimes() : [.. timeNames.Select(Find)];
-        if (times.FirstOrDefault(column => !dialect.IsTime(dialect.Classify(TypeName.Parse(column.Type)).Kind)) is { } other)
+        var key = FindIntegerKey(dialect, columns);
+        var counter = counterName is null ? columns.FirstOrDefault(column => column.IsAutoIncrement) : GetColumn(counterName);
+        IReadOnlyList<Column> times = timeNames.Count == 0 ? GuessTimeColumns(dialect, columns) : [.. timeNames.Select(GetColumn)];
+        if (times.FirstOrDefault(column => !dialect.IsTime(GetKind(dialect, column))) is { } other)
         {
             throw new ConfigException($"The column {other.Name} of {table} is {other.Type}, and {SourceConfig.Times} needs a time.");
         }
 
-        (choice, times) = (null, dialect.Align(times));
-        var mode = settings.Mode;
-        var needsCatchUp = mode is null && timeNames.Count == 0 && times is [{ IsNullable: true }];
-        if (mode is null)
+        times = dialect.Align(times);
+        choice = null;
+        var needsCatchUp = settings.Mode is null && timeNames.Count == 0 && times is [{ IsNullable: true }];
+        if (settings.Mode is not { } mode)
         {
             // If the user named columns, only those decide the mode.
-            var hasCounter = counterName is not null || (timeNames.Count == 0 && counter is not null);
-            var hasTimes = timeNames.Count > 0 || (counterName is null && times.Count > 0);
+            var hasNamedColumns = counterName is not null || timeNames.Count > 0;
+            var hasCounter = hasNamedColumns ? counterName is not null : counter is not null;
+            var hasTimes = hasNamedColumns ? timeNames.Count > 0 : times.Count > 0;
+
             // Without a counter, a new row with an old time would never be found. Only a column that the database sets is trusted then.
-            hasTimes &= !needsCatchUp || hasCounter || times[0].IsTouched;
-            mode = (hasCounter, hasTimes) switch
+            if (needsCatchUp && !hasCounter && !times[0].IsTouched)
             {
-                (true, true) => ReadMode.TimestampIncrementing,
-                (true, false) => ReadMode.Incrementing,
-                (false, true) => ReadMode.Timestamp,
-                _ => ReadMode.Bulk,
-            };
-            var unseen = $"Deleted rows are not found, nor are changes that leave {Names(times)} as it is or give it an old time.";
-            choice = mode switch
-            {
-                ReadMode.TimestampIncrementing =>
-                    $"New and changed rows of {table} are found by {Names(times)} and {counter!.Name} (mode=timestamp+incrementing). {unseen}",
-                ReadMode.Incrementing => $"New rows of {table} are found by {counter!.Name} (mode=incrementing); changed and deleted rows are not.",
-                ReadMode.Timestamp => $"New and changed rows of {table} are found by {Names(times)} (mode=timestamp). {unseen}",
-                _ => $"{table} has no column that tells new rows, so it is read whole {settings.BulkIntervalText} (mode=bulk). "
-                    + "Deleted rows are not found.",
-            };
+                hasTimes = false;
+            }
+
+            mode = ChooseMode(hasCounter, hasTimes);
+            choice = DescribeMode(settings, table, mode, counter, times);
             if (!hasTimes && times.Count > 0)
             {
                 choice += $" If every change sets {times[0].Name}, name it in {SourceConfig.Times}.";
             }
         }
 
-        switch (mode)
+        if (mode == ReadMode.Bulk)
         {
-            case ReadMode.Bulk:
-                return Bulk;
-            case ReadMode.Incrementing or ReadMode.TimestampIncrementing when (counter ??= key) is null:
-                throw new ConfigException($"{table} has no column that counts up by itself: name one in {SourceConfig.Counter}.");
-            case ReadMode.Timestamp or ReadMode.TimestampIncrementing when times.Count == 0:
-                throw new ConfigException($"{table} has no column that looks like the time of the last change: name one in {SourceConfig.Times}.");
+            return Bulk;
         }
 
-        var cursor = mode switch
+        var cursor = CreateIncremental(table, mode, counter ?? key, key, times);
+        if (needsCatchUp && mode == ReadMode.Timestamp)
         {
-            ReadMode.Incrementing => new Cursor(ReadMode.Incrementing, counter, []),
-            ReadMode.Timestamp => new Cursor(ReadMode.Timestamp, key, times),
-            _ => new Cursor(ReadMode.TimestampIncrementing, counter, times),
-        };
-        if (needsCatchUp && cursor.Times.Count > 0)
+            cursor = cursor with { CatchUp = Bulk };
+            choice += $" Rows without a value in {Names(times)} are all read {settings.BulkIntervalText}.";
+        }
+        else if (needsCatchUp && mode == ReadMode.TimestampIncrementing)
         {
-            cursor = cursor with { CatchUp = mode == ReadMode.Timestamp ? Bulk : new Cursor(ReadMode.Incrementing, counter, []) };
-            choice += mode == ReadMode.Timestamp
-                ? $" Rows without a value in {Names(times)} are all read {settings.BulkIntervalText}."
-                : $" Rows without a value in {Names(times)} are read once, when they are new.";
+            cursor = cursor with { CatchUp = new Cursor(ReadMode.Incrementing, cursor.Counter, []) };
+            choice += $" Rows without a value in {Names(times)} are read once, when they are new.";
         }
 
-        if ((cursor.Mode != ReadMode.Timestamp && cursor.Counter!.IsNullable)
-            || (!needsCatchUp && cursor.Times.Count > 0 && cursor.Times.All(column => column.IsNullable)))
+        if (cursor.FindNullProblem(table) is { } problem)
         {
-            var columnsWithNulls = Names([.. cursor.Times, .. cursor.Mode == ReadMode.Timestamp ? [] : new[] { cursor.Counter! }]);
-            var problem = $"Rows of {table} without a value in {columnsWithNulls} are never read.";
             if (settings.Config.Find(SourceConfig.NonNull) is "True")
             {
                 throw new ConfigException($"{problem} Set {SourceConfig.NonNull}=false to read the others.");
@@ -120,31 +101,106 @@ internal sealed record Cursor(ReadMode Mode, Column? Counter, IReadOnlyList<Colu
 
         return cursor;
 
-        Column Find(string name) =>
+        Column GetColumn(string name) =>
             columns.FirstOrDefault(column => column.Name == name)
             ?? columns.FirstOrDefault(column => column.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
             ?? throw new ConfigException($"{table} has no column '{name}'. It has {Names(columns)}.");
-
-        bool IsWhole(Column column) =>
-            dialect.Classify(TypeName.Parse(column.Type)).Kind is ColumnKind.Int8 or ColumnKind.Int16 or ColumnKind.Int32 or ColumnKind.Int64;
-
-        IReadOnlyList<Column> GuessTimes()
-        {
-            var all = columns
-                .Where(column => dialect.Classify(TypeName.Parse(column.Type)).Kind is ColumnKind.Timestamp or ColumnKind.Moment)
-                .ToList();
-            if ((all.FirstOrDefault(column => column.IsTouched)
-                ?? all.FirstOrDefault(column => NamesOfChange.Contains(Plain(column.Name)))) is not { } changed)
-            {
-                return [];
-            }
-
-            // Some applications leave this column null until the first update. Fall back on the creation time for such rows.
-            return !changed.IsNullable ? [changed]
-                : all.FirstOrDefault(column => !column.IsNullable && CreationTimeNames.Contains(Plain(column.Name))) is { } born ? [changed, born]
-                : [changed];
-        }
     }
+
+    private static ReadMode ChooseMode(bool hasCounter, bool hasTimes)
+    {
+        if (hasCounter)
+        {
+            return hasTimes ? ReadMode.TimestampIncrementing : ReadMode.Incrementing;
+        }
+
+        return hasTimes ? ReadMode.Timestamp : ReadMode.Bulk;
+    }
+
+    private static string DescribeMode(
+        SourceSettings settings, string table, ReadMode mode, Column? counter, IReadOnlyList<Column> times)
+    {
+        var limits = $"Deleted rows are not found, nor are changes that leave {Names(times)} as it is or give it an old time.";
+        return mode switch
+        {
+            ReadMode.TimestampIncrementing =>
+                $"New and changed rows of {table} are found by {Names(times)} and {counter!.Name} (mode=timestamp+incrementing). {limits}",
+            ReadMode.Incrementing => $"New rows of {table} are found by {counter!.Name} (mode=incrementing); changed and deleted rows are not.",
+            ReadMode.Timestamp => $"New and changed rows of {table} are found by {Names(times)} (mode=timestamp). {limits}",
+            _ => $"{table} has no column that tells new rows, so it is read whole {settings.BulkIntervalText} (mode=bulk). "
+                + "Deleted rows are not found.",
+        };
+    }
+
+    private static Cursor CreateIncremental(
+        string table, ReadMode mode, Column? counter, Column? key, IReadOnlyList<Column> times)
+    {
+        if (mode is ReadMode.Incrementing or ReadMode.TimestampIncrementing && counter is null)
+        {
+            throw new ConfigException($"{table} has no column that counts up by itself: name one in {SourceConfig.Counter}.");
+        }
+
+        if (mode is ReadMode.Timestamp or ReadMode.TimestampIncrementing && times.Count == 0)
+        {
+            throw new ConfigException($"{table} has no column that looks like the time of the last change: name one in {SourceConfig.Times}.");
+        }
+
+        return mode switch
+        {
+            ReadMode.Incrementing => new Cursor(ReadMode.Incrementing, counter, []),
+            ReadMode.Timestamp => new Cursor(ReadMode.Timestamp, key, times),
+            _ => new Cursor(ReadMode.TimestampIncrementing, counter, times),
+        };
+    }
+
+    /// <returns>A message if this cursor misses rows with nulls in its columns; otherwise null.</returns>
+    private string? FindNullProblem(string table)
+    {
+        var usesCounter = Mode != ReadMode.Timestamp;
+        var missesNullCounters = usesCounter && Counter!.IsNullable;
+        var missesNullTimes = CatchUp is null && Times.Count > 0 && Times.All(column => column.IsNullable);
+        if (!missesNullCounters && !missesNullTimes)
+        {
+            return null;
+        }
+
+        var columns = usesCounter ? Times.Append(Counter!) : Times;
+        return $"Rows of {table} without a value in {Names(columns)} are never read.";
+    }
+
+    /// <returns>The primary key if it is a single integer column; otherwise null.</returns>
+    private static Column? FindIntegerKey(Dialect dialect, IReadOnlyList<Column> columns)
+    {
+        if (columns.Where(column => column.IsKey).ToList() is not [var key])
+        {
+            return null;
+        }
+
+        var isInteger = GetKind(dialect, key) is ColumnKind.Int8 or ColumnKind.Int16 or ColumnKind.Int32 or ColumnKind.Int64;
+        return isInteger ? key : null;
+    }
+
+    private static IReadOnlyList<Column> GuessTimeColumns(Dialect dialect, IReadOnlyList<Column> columns)
+    {
+        var candidates = columns.Where(column => GetKind(dialect, column) is ColumnKind.Timestamp or ColumnKind.Moment).ToList();
+        var updateTime = candidates.Find(column => column.IsTouched)
+            ?? candidates.Find(column => NamesOfChange.Contains(Plain(column.Name)));
+        if (updateTime is null)
+        {
+            return [];
+        }
+
+        if (!updateTime.IsNullable)
+        {
+            return [updateTime];
+        }
+
+        // Some applications leave this column null until the first update. Fall back on the creation time for such rows.
+        var creationTime = candidates.Find(column => !column.IsNullable && CreationTimeNames.Contains(Plain(column.Name)));
+        return creationTime is null ? [updateTime] : [updateTime, creationTime];
+    }
+
+    private static ColumnKind GetKind(Dialect dialect, Column column) => dialect.Classify(TypeName.Parse(column.Type)).Kind;
 
     private static string Plain(string name) => name.Replace("_", "").ToLowerInvariant();
 

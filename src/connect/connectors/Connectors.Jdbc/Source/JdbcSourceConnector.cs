@@ -6,6 +6,9 @@ namespace Milena.Connectors.Jdbc;
 [Plugin("io.confluent.connect.jdbc.JdbcSourceConnector")]
 public sealed class JdbcSourceConnector : SourceConnector
 {
+    private static readonly string[] TableListKeys =
+        [SourceConfig.Include, SourceConfig.Exclude, SourceConfig.IncludePatterns, SourceConfig.ExcludePatterns];
+
     private ConfigValues _config = null!;
     private TableMonitor? _watch;
 
@@ -16,19 +19,19 @@ public sealed class JdbcSourceConnector : SourceConnector
     public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation)
     {
         var problems = ConfigChecks.ProblemsOf(Database.Url, () => Database.From(config, Databases));
-        if (SourceSettings.QueryOf(config) is not null
-            && new[] { SourceConfig.Include, SourceConfig.Exclude, SourceConfig.IncludePatterns, SourceConfig.ExcludePatterns }
-                .FirstOrDefault(name => config.GetList(name).Any(text => text.Length > 0)) is { } list)
+        if (SourceSettings.QueryOf(config) is not null && TableListKeys.FirstOrDefault(HasEntries) is { } list)
         {
             problems.Add(new ConfigProblem(list, $"A connector reads a query or tables: {SourceConfig.Query} and {list} exclude each other."));
         }
 
-        if (config.GetList(SourceConfig.Include).Any(text => text.Length > 0) && config.GetList(SourceConfig.Exclude).Any(text => text.Length > 0))
+        if (HasEntries(SourceConfig.Include) && HasEntries(SourceConfig.Exclude))
         {
             problems.Add(new ConfigProblem(SourceConfig.Exclude, $"{SourceConfig.Include} and {SourceConfig.Exclude} exclude each other."));
         }
 
         return new(problems);
+
+        bool HasEntries(string setting) => config.GetList(setting).Any(text => text.Length > 0);
     }
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
@@ -53,7 +56,9 @@ public sealed class JdbcSourceConnector : SourceConnector
 
         var tables = await _watch.CheckAsync(cancellation);
         var count = Math.Min(max, tables.Count);
-        return [.. Enumerable.Range(0, count).Select(task => SettingsOf([.. tables.Where((_, index) => index % count == task)]))];
+        return [.. Enumerable.Range(0, count).Select(task => SettingsOf(AssignTables(task)))];
+
+        List<TableTopic> AssignTables(int task) => [.. tables.Where((_, index) => index % count == task)];
     }
 
     public override SourceTask CreateTask() => new JdbcSourceTask(Databases);
@@ -77,7 +82,11 @@ public sealed class JdbcSourceConnector : SourceConnector
 
     public override async ValueTask DisposeAsync()
     {
-        await (_watch?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_watch is not null)
+        {
+            await _watch.DisposeAsync();
+        }
+
         await base.DisposeAsync();
     }
 
