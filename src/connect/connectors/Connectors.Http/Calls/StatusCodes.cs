@@ -15,17 +15,12 @@ internal sealed class StatusCodes
         var codes = new StatusCodes();
         foreach (var range in text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
-            var ends = range.Split(["..", "-"], StringSplitOptions.TrimEntries);
-            var isMalformed = ends.Length > 2 || ends is [""];
-            var first = ParseBound(ends[0], defaultStatus: 0);
-            var last = ParseBound(ends[^1], defaultStatus: Highest);
-            var isOrdered = first is not null && last is not null && first <= last;
-            if (isMalformed || !isOrdered)
+            if (!TryParseRange(range, out var first, out var last))
             {
                 throw new ConfigException($"'{range}' is no range of statuses such as 200..299.");
             }
 
-            codes._ranges.Add((first!.Value, last!.Value));
+            codes._ranges.Add((first, last));
         }
 
         return codes;
@@ -33,15 +28,29 @@ internal sealed class StatusCodes
 
     public bool Contains(int status) => _ranges.Any(range => status >= range.First && status <= range.Last);
 
-    /// <returns>Null if the text is not a status code.</returns>
-    private static int? ParseBound(string text, int defaultStatus)
+    private static bool TryParseRange(string range, out int first, out int last)
+    {
+        first = 0;
+        last = 0;
+        var ends = range.Split(["..", "-"], StringSplitOptions.TrimEntries);
+        if (ends.Length > 2 || ends is [""])
+        {
+            return false;
+        }
+
+        return TryParseBound(ends[0], defaultStatus: 0, out first)
+            && TryParseBound(ends[^1], defaultStatus: Highest, out last)
+            && first <= last;
+    }
+
+    private static bool TryParseBound(string text, int defaultStatus, out int status)
     {
         if (text.Length == 0)
         {
-            return defaultStatus;
+            status = defaultStatus;
+            return true;
         }
 
-        var isNumber = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var status);
-        return isNumber && status <= Highest ? status : null;
+        return int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out status) && status <= Highest;
     }
 }
