@@ -27,8 +27,8 @@ internal sealed class Broker
             ?? throw new ConfigException($"The required setting \"{MqttConfig.Servers}\" is missing.");
         foreach (var server in servers.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
         {
-            if (!Uri.TryCreate(server.Contains("://", StringComparison.Ordinal) ? server : $"tcp://{server}", UriKind.Absolute, out var address)
-                || address.Host.Length == 0)
+            var url = server.Contains("://", StringComparison.Ordinal) ? server : $"tcp://{server}";
+            if (!Uri.TryCreate(url, UriKind.Absolute, out var address) || address.Host.Length == 0)
             {
                 throw new ConfigException(MqttConfig.Servers, server, "An address looks like tcp://host:1883 or ssl://host:8883.");
             }
@@ -49,19 +49,24 @@ internal sealed class Broker
         var reasons = new List<string>();
         foreach (var (name, options) in _servers)
         {
-            using var limited = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            limited.CancelAfter(options.Timeout);
+            using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            timeout.CancelAfter(options.Timeout);
             try
             {
-                var result = await client.ConnectAsync(options, limited.Token);
+                var result = await client.ConnectAsync(options, timeout.Token);
                 if (result.ResultCode == MqttClientConnectResultCode.Success)
                 {
                     return result;
                 }
 
-                var reason = $"refuses the connection: {result.ResultCode}"
-                    + $"{(string.IsNullOrEmpty(result.ReasonString) ? "" : $", {result.ReasonString}")}";
-                Note(name, IsPermanent(result.ResultCode) ? throw new ConnectException($"{name} {reason}") : $"it {reason}");
+                var detail = string.IsNullOrEmpty(result.ReasonString) ? "" : $", {result.ReasonString}";
+                var reason = $"refuses the connection: {result.ResultCode}{detail}";
+                if (IsPermanent(result.ResultCode))
+                {
+                    throw new ConnectException($"{name} {reason}");
+                }
+
+                AddReason(name, $"it {reason}");
             }
             catch (Exception e) when (e is not ConnectException && !cancellation.IsCancellationRequested)
             {
@@ -70,17 +75,20 @@ internal sealed class Broker
                     throw new ConnectException($"No secure connection to {name}: {untrusted.Message}", e);
                 }
 
-                Note(
-                    name,
-                    limited.IsCancellationRequested
-                        ? $"it does not respond within {options.Timeout.TotalSeconds:0.#} s"
-                        : e.GetBaseException().Message);
+                if (timeout.IsCancellationRequested)
+                {
+                    AddReason(name, $"it does not respond within {options.Timeout.TotalSeconds:0.#} s");
+                }
+                else
+                {
+                    AddReason(name, e.GetBaseException().Message);
+                }
             }
         }
 
         throw new RetriableException(string.Join("; ", reasons));
 
-        void Note(string name, string reason) => reasons.Add(_servers.Count == 1 ? reason : $"{name}: {reason}");
+        void AddReason(string name, string reason) => reasons.Add(_servers.Count == 1 ? reason : $"{name}: {reason}");
     }
 
     private static IEnumerable<Exception> Causes(Exception? error)
@@ -107,33 +115,64 @@ internal sealed class Broker
             var other => throw new ConfigException(MqttConfig.Servers, address, $"'{other}' is none of tcp, ssl, ws and wss."),
         };
         var tls = isSecure ? TlsFiles.Read(config, address.Host) : new MqttClientTlsOptions();
-        var credentials = address.UserInfo.Split(':', 2);
-        var user = config.FindAny(MqttConfig.User) ?? (credentials[0].Length > 0 ? Uri.UnescapeDataString(credentials[0]) : null);
-        var password = config.FindAny(MqttConfig.Secret) ?? (credentials.Length > 1 ? Uri.UnescapeDataString(credentials[1]) : null);
+        var credentials = FindCredentials(config, address);
         var isClean = config.IsSet(MqttConfig.CleanSession);
         var version = config.GetString(MqttConfig.Version) == "5" ? MqttProtocolVersion.V500 : MqttProtocolVersion.V311;
+        IMqttClientChannelOptions channel =
+            isWeb ? CreateWebSocketOptions(address, tls) : CreateTcpOptions(address, isSecure, tls);
+
+        // In MQTT 5, a session ends with its connection unless an expiry interval is set.
+        var sessionExpiry = !isClean && version == MqttProtocolVersion.V500 ? uint.MaxValue : 0;
+        var willTopic = config.FindAny(MqttConfig.WillTopic);
+        var willPayload = willTopic is null ? null : Encoding.UTF8.GetBytes(config.Find(MqttConfig.WillMessage) ?? "");
         return new MqttClientOptions
         {
-            ChannelOptions = isWeb
-                ? new MqttClientWebSocketOptions { Uri = new UriBuilder(address) { UserName = "", Password = "" }.Uri.ToString(), TlsOptions = tls }
-                : new MqttClientTcpOptions
-                {
-                    RemoteEndpoint = new DnsEndPoint(
-                        address.IdnHost, address.Port > 0 ? address.Port : isSecure ? TlsPort : PlainPort, AddressFamily.Unspecified),
-                    TlsOptions = tls
-                },
+            ChannelOptions = channel,
             ClientId = ClientId,
             ProtocolVersion = version,
-            Credentials = user is null ? null : new MqttClientCredentials(user, password is null ? null : Encoding.UTF8.GetBytes(password)),
+            Credentials = credentials,
             CleanSession = isClean,
-            // In MQTT 5, a session ends with its connection unless an expiry interval is set.
-            SessionExpiryInterval = !isClean && version == MqttProtocolVersion.V500 ? uint.MaxValue : 0,
+            SessionExpiryInterval = sessionExpiry,
             KeepAlivePeriod = MqttConfig.KeepAliveOf(config),
             Timeout = MqttConfig.ConnectTimeoutOf(config),
-            WillTopic = config.FindAny(MqttConfig.WillTopic),
-            WillPayload = config.FindAny(MqttConfig.WillTopic) is null ? null : Encoding.UTF8.GetBytes(config.Find(MqttConfig.WillMessage) ?? ""),
+            WillTopic = willTopic,
+            WillPayload = willPayload,
             WillQualityOfServiceLevel = (MqttQualityOfServiceLevel)config.GetInt(MqttConfig.WillQos),
             WillRetain = config.GetBoolean(MqttConfig.WillRetained),
         };
+    }
+
+    private static MqttClientWebSocketOptions CreateWebSocketOptions(Uri address, MqttClientTlsOptions tls)
+    {
+        var withoutCredentials = new UriBuilder(address) { UserName = "", Password = "" }.Uri;
+        return new MqttClientWebSocketOptions { Uri = withoutCredentials.ToString(), TlsOptions = tls };
+    }
+
+    private static MqttClientTcpOptions CreateTcpOptions(Uri address, bool isSecure, MqttClientTlsOptions tls)
+    {
+        var defaultPort = isSecure ? TlsPort : PlainPort;
+        var port = address.Port > 0 ? address.Port : defaultPort;
+        return new MqttClientTcpOptions
+        {
+            RemoteEndpoint = new DnsEndPoint(address.IdnHost, port, AddressFamily.Unspecified),
+            TlsOptions = tls,
+        };
+    }
+
+    /// <summary>The settings take precedence over the user and password in the address.</summary>
+    private static MqttClientCredentials? FindCredentials(ConfigValues config, Uri address)
+    {
+        var userInfo = address.UserInfo.Split(':', 2);
+        var addressUser = userInfo[0].Length > 0 ? Uri.UnescapeDataString(userInfo[0]) : null;
+        var addressPassword = userInfo.Length > 1 ? Uri.UnescapeDataString(userInfo[1]) : null;
+        var user = config.FindAny(MqttConfig.User) ?? addressUser;
+        var password = config.FindAny(MqttConfig.Secret) ?? addressPassword;
+        if (user is null)
+        {
+            return null;
+        }
+
+        var passwordBytes = password is null ? null : Encoding.UTF8.GetBytes(password);
+        return new MqttClientCredentials(user, passwordBytes);
     }
 }

@@ -25,26 +25,30 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
     public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
         var settings = SourceSettings.From(config);
-        (_context, _database) = (context, Database.From(config, installed));
-        (_attempts, _maxBackoff) =
-            (config.Find(SourceConfig.Attempts) is null ? null : config.GetInt(SourceConfig.Attempts), config.GetMs(SourceConfig.Backoff));
+        _database = Database.From(config, installed);
+        _context = context;
+        _attempts = config.Find(SourceConfig.Attempts) is null ? null : config.GetInt(SourceConfig.Attempts);
+        _maxBackoff = config.GetMs(SourceConfig.Backoff);
         var isolation = config.GetString(SourceConfig.Isolation).ToUpperInvariant();
-        _session = isolation == "DEFAULT"
-            ? null
-            : _database.Dialect.SetIsolation(isolation == "SQL_SERVER_SNAPSHOT" ? "SNAPSHOT" : isolation.Replace('_', ' '));
+        _session = isolation switch
+        {
+            "DEFAULT" => null,
+            "SQL_SERVER_SNAPSHOT" => _database.Dialect.SetIsolation("SNAPSHOT"),
+            _ => _database.Dialect.SetIsolation(isolation.Replace('_', ' ')),
+        };
         if (settings.Query is not null)
         {
             var partition = new Dictionary<string, object?> { [TablePosition.QueryKey] = "query" };
             var position = TablePosition.From(await context.FindOffsetAsync(partition, cancellation));
-            var topic = TableFilter.Legal(config.Find(SourceConfig.Prefix) is { Length: > 0 } prefix ? prefix : context.ConnectorName);
+            var prefix = config.Find(SourceConfig.Prefix);
+            var topic = TableFilter.Legal(string.IsNullOrEmpty(prefix) ? context.ConnectorName : prefix);
             _tables.Add(new TableReader(_database, settings, null, topic, partition, position, context));
             return;
         }
 
         var tables = JsonSerializer.Deserialize<List<TableTopic>>(config.Settings.GetValueOrDefault(SourceConfig.Tables) ?? "[]")!;
-        var database = new DbConnectionStringBuilder { ConnectionString = _database.ConnectionString }.TryGetValue("Database", out var name)
-            ? name as string
-            : null;
+        var connectionSettings = new DbConnectionStringBuilder { ConnectionString = _database.ConnectionString };
+        var database = connectionSettings.TryGetValue("Database", out var name) ? name as string : null;
         foreach (var (table, topic) in tables)
         {
             var partitions = TablePosition.PartitionsOf(table, database).ToList();
@@ -55,7 +59,11 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
                 if (await context.FindOffsetAsync(candidate, cancellation) is { Count: > 0 } offset)
                 {
                     // An offset in the oldest format, whose table name has no schema, is read but then stored in the newest format.
-                    partition = candidate.Count > 1 ? candidate : partition;
+                    if (candidate.Count > 1)
+                    {
+                        partition = candidate;
+                    }
+
                     position = TablePosition.From(offset);
                     break;
                 }
@@ -154,7 +162,9 @@ internal sealed class JdbcSourceTask(IEnumerable<DatabaseDialect> installed) : S
             throw new ConnectException($"{_database.Where} was away {_failures} times ({SourceConfig.Attempts}): {Reasons.Of(cause)}", cause);
         }
 
-        var pause = TimeSpan.FromMilliseconds(Math.Min(_maxBackoff.TotalMilliseconds, FirstPauseMs * Math.Pow(2, Math.Min(_failures - 1, 20))));
+        var doublings = Math.Min(_failures - 1, 20);
+        var backoffMs = FirstPauseMs * Math.Pow(2, doublings);
+        var pause = TimeSpan.FromMilliseconds(Math.Min(_maxBackoff.TotalMilliseconds, backoffMs));
         _context.ReportFailure("database", $"Waits for {_database.Where}: {Reasons.Of(cause)}");
         await Task.Delay(pause, cancellation);
     }

@@ -22,24 +22,29 @@ internal static class ServerClock
         if (position is { Shift: null, Time: { FitsDateTime: true } stored })
         {
             // Near a daylight saving change, use the larger UTC offset: it gives the earlier instant.
-            var shown = stored + clock.OffsetAt(stored);
-            var before = await OffsetAtAsync(shown - Day);
-            var after = await OffsetAtAsync(shown + Day);
-            var moment = shown - (before > after ? before : after);
-            position = position with { Time = moment.Ticks < stored.Ticks ? moment : stored };
+            var localTime = stored + clock.OffsetAt(stored);
+            var before = await QueryServerOffsetAsync(localTime - Day);
+            var after = await QueryServerOffsetAsync(localTime + Day);
+            var largerOffset = before > after ? before : after;
+            var moment = localTime - largerOffset;
+            var earlier = moment.Ticks < stored.Ticks ? moment : stored;
+            position = position with { Time = earlier };
         }
 
         WideTime now = DateTime.UtcNow;
         var shift = TimeSpan.Zero;
         foreach (var moment in new[] { now - Season, now, now + Season })
         {
-            var lead = clock.OffsetAt(moment) - await OffsetAtAsync(moment);
-            shift = lead > shift ? lead : shift;
+            var lead = clock.OffsetAt(moment) - await QueryServerOffsetAsync(moment);
+            if (lead > shift)
+            {
+                shift = lead;
+            }
         }
 
         return position with { Shift = shift };
 
-        async Task<TimeSpan> OffsetAtAsync(WideTime moment)
+        async Task<TimeSpan> QueryServerOffsetAsync(WideTime moment)
         {
             await using var command = connection.CreateCommand();
             var time = $"'{((WideTime)moment.Clamped).ToString(" HH:mm:ss")}'";

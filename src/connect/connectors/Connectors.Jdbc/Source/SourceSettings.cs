@@ -46,6 +46,25 @@ internal sealed record SourceSettings(
 
     public static SourceSettings From(ConfigValues config) => new(
         config,
+        ReadModeSetting(config),
+        FindPollInterval(config),
+        QueryOf(config),
+        config.Find(SourceConfig.Suffix) ?? "",
+        config.GetInt(SourceConfig.BatchRows),
+        config.GetMs(SourceConfig.Delay),
+        ReadNumberMapping(config),
+        ReadGranularity(config),
+        WallClock.Of(config.Find(Database.Zone)));
+
+    /// <returns>Null if the connector reads tables instead of a query.</returns>
+    public static string? QueryOf(ConfigValues config)
+    {
+        string?[] candidates = [config.Find(SourceConfig.Query), config.Find(SourceConfig.MaskedQuery)];
+        var query = candidates.FirstOrDefault(candidate => !string.IsNullOrWhiteSpace(candidate));
+        return query?.Trim().TrimEnd(';');
+    }
+
+    private static ReadMode? ReadModeSetting(ConfigValues config) =>
         config.Find(SourceConfig.Mode)?.ToLowerInvariant() switch
         {
             null or "" => null,
@@ -53,12 +72,12 @@ internal sealed record SourceSettings(
             "incrementing" => ReadMode.Incrementing,
             "timestamp" => ReadMode.Timestamp,
             _ => ReadMode.TimestampIncrementing,
-        },
-        config.Find(SourceConfig.PollIntervalMs) is null ? null : config.GetMs(SourceConfig.PollIntervalMs),
-        QueryOf(config),
-        config.Find(SourceConfig.Suffix) ?? "",
-        config.GetInt(SourceConfig.BatchRows),
-        config.GetMs(SourceConfig.Delay),
+        };
+
+    private static TimeSpan? FindPollInterval(ConfigValues config) =>
+        config.Find(SourceConfig.PollIntervalMs) is null ? null : config.GetMs(SourceConfig.PollIntervalMs);
+
+    private static NumberMapping ReadNumberMapping(ConfigValues config) =>
         config.Find(SourceConfig.Numbers)?.ToLowerInvariant() switch
         {
             "precision_only" => NumberMapping.PrecisionOnly,
@@ -67,12 +86,15 @@ internal sealed record SourceSettings(
             null when config.GetBoolean(SourceConfig.OldNumbers) => NumberMapping.PrecisionOnly,
             null when IsPlain(config) => NumberMapping.Plain,
             _ => NumberMapping.None,
-        },
-        config.Find(SourceConfig.Granularity)?.ToLowerInvariant() ?? (IsPlain(config) ? Plain : "connect_logical"),
-        WallClock.Of(config.Find(Database.Zone)));
+        };
 
-    /// <returns>Null if the connector reads tables instead of a query.</returns>
-    public static string? QueryOf(ConfigValues config) =>
-        new[] { config.Find(SourceConfig.Query), config.Find(SourceConfig.MaskedQuery) }
-            .FirstOrDefault(query => !string.IsNullOrWhiteSpace(query))?.Trim().TrimEnd(';');
+    private static string ReadGranularity(ConfigValues config)
+    {
+        if (config.Find(SourceConfig.Granularity) is { } granularity)
+        {
+            return granularity.ToLowerInvariant();
+        }
+
+        return IsPlain(config) ? Plain : "connect_logical";
+    }
 }

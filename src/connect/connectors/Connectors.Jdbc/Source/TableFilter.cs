@@ -26,19 +26,19 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
     /// <param name="missing">The names in <c>table.whitelist</c> that match no table.</param>
     public IReadOnlyList<TableTopic> Choose(IReadOnlyList<TableEntry> tables, out IReadOnlyList<string> missing)
     {
-        var possible = tables.Where(table => IsWithin(_catalog, table.Name.Catalog) && IsWithin(_schema, table.Name.Schema)).ToList();
+        var candidates = tables.Where(table => IsWithin(_catalog, table.Name.Catalog) && IsWithin(_schema, table.Name.Schema)).ToList();
         missing = [];
         IEnumerable<TableEntry> chosen;
         if (_include.Count > 0)
         {
-            var found = _include.Select(name => (Name: name, Tables: Find(possible, name))).ToList();
+            var found = _include.Select(name => (Name: name, Tables: Find(candidates, name))).ToList();
             missing = [.. found.Where(entry => entry.Tables.Count == 0).Select(entry => entry.Name)];
             chosen = found.SelectMany(entry => entry.Tables).Distinct();
         }
         else
         {
             // Partitions have the type PARTITION and are not selected here: their rows are read through the parent table.
-            chosen = possible.Where(table => _types.Contains(table.Type) && (table.Reach != Reach.Named || _catalog is not null));
+            chosen = candidates.Where(table => _types.Contains(table.Type) && (table.Reach != Reach.Named || _catalog is not null));
         }
 
         var wanted = chosen
@@ -64,20 +64,27 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
     private string TopicOf(TableEntry table, IReadOnlyList<TableEntry> all)
     {
         var isAlone = table.Reach == Reach.Default || !all.Any(other => other != table && other.Name.Name == table.Name.Name);
-        return Legal(_prefix + (isAlone ? table.Name.Name : $"{table.Name.Schema ?? table.Name.Catalog}.{table.Name.Name}"));
+        if (isAlone)
+        {
+            return Legal(_prefix + table.Name.Name);
+        }
+
+        return Legal(_prefix + $"{table.Name.Schema ?? table.Name.Catalog}.{table.Name.Name}");
     }
 
     private List<TableEntry> Find(IReadOnlyList<TableEntry> tables, string name)
     {
         foreach (var comparison in new[] { StringComparison.Ordinal, StringComparison.OrdinalIgnoreCase })
         {
-            var found = tables
-                .Where(table => (_types.Contains(table.Type) || (table.Type == "PARTITION" && _types.Contains("TABLE")))
-                    && IsNamed(table.Name, name, comparison))
-                .ToList();
-            var nearest = found.Count == 0 ? Reach.Default : found.Min(table => table.Reach);
-            var isWhole = found.Any(table => table.Name.ToString().Equals(name, comparison) && table.Name.ToString() != table.Name.Name);
-            found = isWhole ? found : [.. found.Where(table => table.Reach == nearest && nearest != Reach.Named)];
+            var found = tables.Where(table => HasAllowedType(table) && IsNamed(table.Name, name, comparison)).ToList();
+            var isQualifiedName = found.Any(table =>
+                table.Name.ToString().Equals(name, comparison) && table.Name.ToString() != table.Name.Name);
+            if (found.Count > 0 && !isQualifiedName)
+            {
+                var nearest = found.Min(table => table.Reach);
+                found = [.. found.Where(table => table.Reach == nearest && nearest != Reach.Named)];
+            }
+
             if (found.Count > 0)
             {
                 return found;
@@ -87,6 +94,9 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
         return [];
     }
 
+    private bool HasAllowedType(TableEntry table) =>
+        _types.Contains(table.Type) || (table.Type == "PARTITION" && _types.Contains("TABLE"));
+
     private bool IsNamed(TableName table, string name, StringComparison comparison) =>
         name.Equals(table.Name, comparison)
         || name.Equals(table.ToString(), comparison)
@@ -94,9 +104,16 @@ internal sealed class TableFilter(ConfigValues config, Dialect dialect)
         || name.Equals(dialect.Quote(table.Name), comparison)
         || (table.Catalog is not null && table.Schema is not null && name.Equals($"{table.Schema}.{table.Name}", comparison));
 
-    private static bool IsWithin(string? pattern, string? name) =>
-        string.IsNullOrEmpty(pattern)
-        || Regex.IsMatch(name ?? "", $"^{Regex.Escape(pattern).Replace("%", ".*").Replace("_", ".")}$", RegexOptions.CultureInvariant, Timeout);
+    private static bool IsWithin(string? pattern, string? name)
+    {
+        if (string.IsNullOrEmpty(pattern))
+        {
+            return true;
+        }
+
+        var regex = Regex.Escape(pattern).Replace("%", ".*").Replace("_", ".");
+        return Regex.IsMatch(name ?? "", $"^{regex}$", RegexOptions.CultureInvariant, Timeout);
+    }
 
     private static IReadOnlyList<string> Names(ConfigValues config, string setting) => [.. config.GetList(setting).Where(name => name.Length > 0)];
 }

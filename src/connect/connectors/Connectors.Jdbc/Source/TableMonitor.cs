@@ -34,7 +34,8 @@ internal sealed class TableMonitor(Database database, TableFilter filter, IConne
     {
         while (true)
         {
-            await Task.Delay(_isWaiting && WhileWaiting < interval ? WhileWaiting : interval, _stopping.Token);
+            var pause = _isWaiting && WhileWaiting < interval ? WhileWaiting : interval;
+            await Task.Delay(pause, _stopping.Token);
             if (await FindAsync(_stopping.Token) is { } tables && !tables.SequenceEqual(_known))
             {
                 _known = tables;
@@ -50,10 +51,19 @@ internal sealed class TableMonitor(Database database, TableFilter filter, IConne
         {
             await using var connection = await database.OpenAsync(cancellation);
             var tables = filter.Choose(await database.Dialect.ListTablesAsync(connection, cancellation), out var missing);
-            Report(
-                missing.Count > 0 ? $"Waits for tables that {database.Where} does not have: {string.Join(", ", missing)}."
-                    : tables.Count == 0 ? $"Waits for tables: none in {database.Where} fits the settings."
-                    : null);
+            if (missing.Count > 0)
+            {
+                Report($"Waits for tables that {database.Where} does not have: {string.Join(", ", missing)}.");
+            }
+            else if (tables.Count == 0)
+            {
+                Report($"Waits for tables: none in {database.Where} fits the settings.");
+            }
+            else
+            {
+                Report(null);
+            }
+
             return tables;
         }
         catch (Exception e) when (database.Dialect.IsTransient(e) && !cancellation.IsCancellationRequested)

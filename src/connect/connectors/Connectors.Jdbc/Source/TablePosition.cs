@@ -7,7 +7,7 @@ namespace Milena.Connectors.Jdbc;
 /// <param name="Invalid">From <see cref="Dialect.ReadInvalidTime"/>.</param>
 internal readonly record struct RowTime(WideTime? Valid, string? Invalid = null)
 {
-    /// <param name="previous">Of the row before it in the order of times.</param>
+    /// <param name="previous">The time of the previous row in timestamp order.</param>
     public bool IsAfter(RowTime previous) => Valid?.Ticks > previous.Valid?.Ticks || Invalid != previous.Invalid;
 }
 
@@ -71,7 +71,11 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
         if (NumberOf(offset, TimeKey) is { } milliseconds)
         {
             var moment = WideTime.OfMilliseconds(milliseconds);
-            moment = NumberOf(offset, NanosKey) is { } nanos ? moment + new TimeSpan((nanos / NanosPerTick) - FractionOf(moment)) : moment;
+            if (NumberOf(offset, NanosKey) is { } nanos)
+            {
+                moment += new TimeSpan((nanos / NanosPerTick) - FractionOf(moment));
+            }
+
             time = moment == StoredMinusInfinity ? WideTime.MinusInfinity : moment + (shift ?? TimeSpan.Zero);
         }
 
@@ -85,11 +89,21 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
         };
     }
 
-    /// <summary>The position behind all rows of a time.</summary>
-    public TablePosition Pass(RowTime time) =>
-        time.Valid is not null ? this with { Time = time.Valid, Counter = null, Invalid = null }
-        : time.Invalid is not null ? this with { Invalid = (time.Invalid, null) }
-        : this;
+    /// <summary>Returns the position after all rows with the given timestamp.</summary>
+    public TablePosition Pass(RowTime time)
+    {
+        if (time.Valid is not null)
+        {
+            return this with { Time = time.Valid, Counter = null, Invalid = null };
+        }
+
+        if (time.Invalid is not null)
+        {
+            return this with { Invalid = (time.Invalid, null) };
+        }
+
+        return this;
+    }
 
     public IReadOnlyDictionary<string, object?> ToOffset()
     {
@@ -102,7 +116,8 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
         if (Time is { } time)
         {
             var stored = time == WideTime.MinusInfinity ? StoredMinusInfinity : time - (Shift ?? TimeSpan.Zero);
-            (offset[TimeKey], offset[NanosKey]) = (stored.Milliseconds, FractionOf(stored) * NanosPerTick);
+            offset[TimeKey] = stored.Milliseconds;
+            offset[NanosKey] = FractionOf(stored) * NanosPerTick;
             if (Shift is { } shift)
             {
                 offset[ShiftKey] = (long)shift.TotalMilliseconds;
@@ -122,7 +137,8 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
 
         if (Incarnation is not null)
         {
-            (offset[IncarnationKey], offset[RowKey]) = (Incarnation, Row);
+            offset[IncarnationKey] = Incarnation;
+            offset[RowKey] = Row;
         }
 
         return offset;
@@ -132,15 +148,15 @@ internal sealed record TablePosition(WideTime? Time, long? Counter)
     /// <param name="database">The name of the database, which newer Java drivers put before the schema.</param>
     public static IEnumerable<IReadOnlyDictionary<string, object?>> PartitionsOf(TableName table, string? database)
     {
-        yield return Versioned(table);
+        yield return CreateVersionedPartition(table);
         if (table.Catalog is null && table.Schema is not null && !string.IsNullOrEmpty(database))
         {
-            yield return Versioned(table with { Catalog = database });
+            yield return CreateVersionedPartition(table with { Catalog = database });
         }
 
         yield return new Dictionary<string, object?> { [TableKey] = table.Name };
 
-        static Dictionary<string, object?> Versioned(TableName table) => new() { ["protocol"] = "1", [TableKey] = table.ToString() };
+        static Dictionary<string, object?> CreateVersionedPartition(TableName table) => new() { ["protocol"] = "1", [TableKey] = table.ToString() };
     }
 
     private static long FractionOf(WideTime time) => time.Folded.Ticks % TimeSpan.TicksPerSecond;

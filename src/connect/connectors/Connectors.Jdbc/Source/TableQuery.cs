@@ -19,68 +19,136 @@ internal static class TableQuery
         var counter = cursor.Counter is null ? null : dialect.Quote(cursor.Counter.Name);
         if (isCatchUp)
         {
-            text.Append($" WHERE ({dialect.HasNoTime(cursor.Times[0])}");
-            if (!cursor.CountsApart)
-            {
-                text.Append(')');
-            }
-            else
-            {
-                text.Append(position is { Time: { } last, Counter: not null } ? $" OR NOT {After(dialect.TimeIn(cursor.Times[0]), last)})" : ")");
-                text.Append(position.Counter is { } first ? $" AND {counter} > {parameters.Add(first)}" : "");
-                text.Append($" AND {counter} IS NOT NULL ORDER BY {counter}");
-            }
+            AppendCatchUpClauses();
         }
         else if (cursor.Times.Count > 0)
         {
-            var time = cursor.Times.Count == 1
-                ? dialect.TimeIn(cursor.Times[0])
-                : $"COALESCE({string.Join(", ", cursor.Times.Select(dialect.TimeIn))})";
-            var type = cursor.Times[0].Type;
-
-            // Exclude the current time, because more rows may still get this timestamp. With a delay, use the earlier of local time and UTC: the
-            // later one could be hours ahead of the column.
-            var isEarly = settings.Delay > TimeSpan.Zero && !cursor.Times[0].IsTouched;
-            var now = await dialect.ReadNowAsync(connection, type, settings.Delay, settings.Clock.Zone, isEarly, cancellation) is { } read
-                ? Add(read)
-                : dialect.Now(type, settings.Delay, settings.Clock.Zone, isEarly);
-            text.Append($" WHERE {time} < {now}");
-            text.Append(position.Time is { } last ? $" AND {After(time, last)}" : "");
-            if (position.Invalid is { } invalid && dialect.FormatTime(time) is { } formatted)
+            var time = BuildTimeExpression(dialect, cursor);
+            AppendTimestampFilter(time, await BuildUpperTimeBoundAsync());
+            text.Append($" ORDER BY {time}");
+            if (counter is not null)
             {
-                text.Append($" AND ({formatted} > {parameters.Add(invalid.Time)}");
-                text.Append(counter is not null && invalid.Counter is { } tie
-                    ? $" OR ({formatted} = {parameters.Add(invalid.Time)} AND {counter} > {parameters.Add(tie)}))"
-                    : ")");
+                text.Append(", " + counter);
             }
-
-            text.Append(cursor.CatchUp is null ? "" : $" AND NOT ({dialect.HasNoTime(cursor.Times[0])})");
-
-            // Newer rows wait for the next catch-up. Otherwise it would find them behind the position, and read them a second time.
-            text.Append(!cursor.CountsApart ? "" : position.Counter is { } end ? $" AND {counter} <= {parameters.Add(end)}" : " AND 1 = 0");
-            text.Append($" ORDER BY {time}{(counter is null ? "" : ", " + counter)}");
         }
         else if (counter is not null)
         {
-            text.Append(position.Counter is { } last ? $" WHERE {counter} > {parameters.Add(last)}" : $" WHERE {counter} IS NOT NULL");
-            text.Append($" ORDER BY {counter}");
+            AppendIncrementingClauses();
         }
 
-        text.Append(limit is { } rows ? dialect.Limit(rows) : "");
+        if (limit is { } rows)
+        {
+            text.Append(dialect.Limit(rows));
+        }
+
         command.CommandText = settings.Suffix.Length == 0 ? text.ToString() : $"{text} {settings.Suffix}";
         dialect.Expect(command, columns);
         return command;
 
-        string After(string time, WideTime last)
+        void AppendCatchUpClauses()
         {
-            var shown = dialect.Classify(TypeName.Parse(cursor.Times[0].Type)).Kind == ColumnKind.Moment ? last : settings.Clock.FromUtc(last);
-            var tieBreaker = cursor.CountsApart ? position.TieBreaker : position.Counter;
-            return cursor.Mode == ReadMode.TimestampIncrementing || (counter is not null && tieBreaker is not null)
-                ? $"({time} > {Add(shown)} OR ({time} = {Add(shown)} AND {counter} > {parameters.Add(tieBreaker ?? -1)}))"
-                : $"({time} > {Add(shown)})";
+            text.Append($" WHERE ({dialect.HasNoTime(cursor.Times[0])}");
+            if (!cursor.CountsApart)
+            {
+                text.Append(')');
+                return;
+            }
+
+            if (position is { Time: { } last, Counter: not null })
+            {
+                text.Append($" OR NOT {BuildAfterCondition(dialect.TimeIn(cursor.Times[0]), last)}");
+            }
+
+            text.Append(')');
+            if (position.Counter is { } first)
+            {
+                text.Append($" AND {counter} > {parameters.Add(first)}");
+            }
+
+            text.Append($" AND {counter} IS NOT NULL ORDER BY {counter}");
         }
 
-        string Add(WideTime value) => parameters.Add(parameter => dialect.SetTime(parameter, value, cursor.Times[0].Type));
+        async Task<string?> BuildUpperTimeBoundAsync()
+        {
+            // With a delay, use the earlier of local time and UTC: the later one could be hours ahead of the column.
+            var isEarly = settings.Delay > TimeSpan.Zero && !cursor.Times[0].IsTouched;
+            var type = cursor.Times[0].Type;
+            var zone = settings.Clock.Zone;
+            if (await dialect.ReadNowAsync(connection, type, settings.Delay, zone, isEarly, cancellation) is { } now)
+            {
+                return AddTimeParameter(now);
+            }
+
+            return dialect.Now(type, settings.Delay, zone, isEarly);
+        }
+
+        void AppendTimestampFilter(string time, string? now)
+        {
+            // Exclude the current time, because more rows may still get this timestamp.
+            text.Append($" WHERE {time} < {now}");
+            if (position.Time is { } last)
+            {
+                text.Append($" AND {BuildAfterCondition(time, last)}");
+            }
+
+            if (position.Invalid is { } invalid && dialect.FormatTime(time) is { } formatted)
+            {
+                text.Append($" AND ({formatted} > {parameters.Add(invalid.Time)}");
+                if (counter is not null && invalid.Counter is { } tie)
+                {
+                    text.Append(
+                        $" OR ({formatted} = {parameters.Add(invalid.Time)} AND {counter} > {parameters.Add(tie)})");
+                }
+
+                text.Append(')');
+            }
+
+            if (cursor.CatchUp is not null)
+            {
+                text.Append($" AND NOT ({dialect.HasNoTime(cursor.Times[0])})");
+            }
+
+            // Newer rows wait for the next catch-up. Otherwise it would find them behind the position, and read them a
+            // second time.
+            if (cursor.CountsApart)
+            {
+                var bound = position.Counter is { } end ? $" AND {counter} <= {parameters.Add(end)}" : " AND 1 = 0";
+                text.Append(bound);
+            }
+        }
+
+        void AppendIncrementingClauses()
+        {
+            if (position.Counter is { } last)
+            {
+                text.Append($" WHERE {counter} > {parameters.Add(last)}");
+            }
+            else
+            {
+                text.Append($" WHERE {counter} IS NOT NULL");
+            }
+
+            text.Append($" ORDER BY {counter}");
+        }
+
+        string BuildAfterCondition(string time, WideTime last)
+        {
+            var isInstant = dialect.Classify(TypeName.Parse(cursor.Times[0].Type)).Kind == ColumnKind.Moment;
+            var columnTime = isInstant ? last : settings.Clock.FromUtc(last);
+            var tieBreaker = cursor.CountsApart ? position.TieBreaker : position.Counter;
+            var hasTieBreaker = counter is not null && tieBreaker is not null;
+            var laterTime = $"{time} > {AddTimeParameter(columnTime)}";
+            if (cursor.Mode == ReadMode.TimestampIncrementing || hasTieBreaker)
+            {
+                var sameTime = $"{time} = {AddTimeParameter(columnTime)}";
+                return $"({laterTime} OR ({sameTime} AND {counter} > {parameters.Add(tieBreaker ?? -1)}))";
+            }
+
+            return $"({laterTime})";
+        }
+
+        string AddTimeParameter(WideTime value) =>
+            parameters.Add(parameter => dialect.SetTime(parameter, value, cursor.Times[0].Type));
     }
 
     /// <summary>Builds the query for the row with the highest counter up to a value. Otherwise it returns the table's last row.</summary>
@@ -91,11 +159,25 @@ internal static class TableQuery
         var names = string.Join(", ", columns.Select(dialect.Select));
         var name = dialect.Quote(counter.Name);
         var highest = $"SELECT MAX({name}) FROM {from}";
-        var wanted = value is { } last
-            ? $"COALESCE(({highest} WHERE {name} <= {new Parameters(dialect, command).Add(last)}), ({highest}))"
-            : $"({highest})";
+        var wanted = $"({highest})";
+        if (value is { } last)
+        {
+            var upperBound = new Parameters(dialect, command).Add(last);
+            wanted = $"COALESCE(({highest} WHERE {name} <= {upperBound}), ({highest}))";
+        }
+
         command.CommandText = $"SELECT {names} FROM {from} WHERE {name} = {wanted}";
         dialect.Expect(command, columns);
         return command;
+    }
+
+    private static string BuildTimeExpression(Dialect dialect, Cursor cursor)
+    {
+        if (cursor.Times.Count == 1)
+        {
+            return dialect.TimeIn(cursor.Times[0]);
+        }
+
+        return $"COALESCE({string.Join(", ", cursor.Times.Select(dialect.TimeIn))})";
     }
 }

@@ -60,7 +60,8 @@ internal sealed class TableReader(
         try
         {
             Interlocked.Exchange(ref _failure, null)?.Throw();
-            if ((_rows ?? await BeginAsync(connection, cancellation)) is not { } rows)
+            var rows = _rows ?? await BeginAsync(connection, cancellation);
+            if (rows is null)
             {
                 Postpone();
                 return records;
@@ -144,8 +145,8 @@ internal sealed class TableReader(
         if (!_isMissing)
         {
             _isMissing = true;
-            context.ReportFailure(
-                $"table {Name}", $"Waits for {(table is null ? "a table of the query" : Name)}: {database.Where} does not have it now.");
+            var missing = table is null ? "a table of the query" : Name;
+            context.ReportFailure($"table {Name}", $"Waits for {missing}: {database.Where} does not have it now.");
         }
     }
 
@@ -172,18 +173,13 @@ internal sealed class TableReader(
         _cursor = _isCatchUp ? cursor.CatchUp! : cursor;
         if (choice != _choice)
         {
-            context.ReportStatus($"mode of {Name}", _choice = choice);
+            _choice = choice;
+            context.ReportStatus($"mode of {Name}", choice);
         }
 
-        if (!_knowsServerClock && _dialect is MySqlDialect && cursor.Times.Count > 0 && IsMoment(cursor.Times[0]))
+        if (cursor.Times.Count > 0)
         {
-            _position = await ServerClock.SettleAsync(connection, _position, settings.Clock, cancellation);
-            _knowsServerClock = true;
-        }
-
-        if (cursor.Times.Count > 0 && _position.Time is null && settings.Config.Find(SourceConfig.Initial) is not null)
-        {
-            _position = _position with { Time = await InitialTimeAsync(connection, cursor, cancellation) };
+            await InitializeTimePositionAsync(connection, cursor, cancellation);
         }
 
         _columns = [.. columns.Select((column, index) => new ColumnReader(_dialect, column, index, settings, ReportInvalidDate))];
@@ -191,7 +187,8 @@ internal sealed class TableReader(
         if (!cursor.CountsApart && _position.TieBreaker is { } tieBreaker)
         {
             // The settings or the table have changed since the offset was stored.
-            _position = _position with { Counter = cursor.Times.Count > 0 ? tieBreaker : _position.Counter, TieBreaker = null };
+            var counter = cursor.Times.Count > 0 ? tieBreaker : _position.Counter;
+            _position = _position with { Counter = counter, TieBreaker = null };
         }
 
         if (_cursor.Mode == ReadMode.Incrementing)
@@ -221,7 +218,23 @@ internal sealed class TableReader(
 
         _counterAt = cursor.Counter is null ? -1 : columns.ToList().IndexOf(cursor.Counter);
         _countOfPage = 0;
-        return _rows = await _command.ExecuteReaderAsync(cancellation);
+        _rows = await _command.ExecuteReaderAsync(cancellation);
+        return _rows;
+    }
+
+    private async Task InitializeTimePositionAsync(
+        DbConnection connection, Cursor cursor, CancellationToken cancellation)
+    {
+        if (!_knowsServerClock && _dialect is MySqlDialect && IsMoment(cursor.Times[0]))
+        {
+            _position = await ServerClock.SettleAsync(connection, _position, settings.Clock, cancellation);
+            _knowsServerClock = true;
+        }
+
+        if (_position.Time is null && settings.Config.Find(SourceConfig.Initial) is not null)
+        {
+            _position = _position with { Time = await InitialTimeAsync(connection, cursor, cancellation) };
+        }
     }
 
     private void ReportInvalidDate(Column column, string date)
@@ -274,7 +287,8 @@ internal sealed class TableReader(
 
             var isComparable = _position.Row is { } known && RowFingerprint.HaveSameColumns(known, print);
             var place = string.Create(CultureInfo.InvariantCulture, $"{counter.Name} = {last}");
-            if (isComparable ? print != _position.Row : found != last)
+            var isLastRowMissing = isComparable ? print != _position.Row : found != last;
+            if (isLastRowMissing)
             {
                 context.ReportStatus(
                     $"table {Name}", $"{Name} was made again without the row last read ({place}), so it is read from its beginning.");
@@ -308,22 +322,23 @@ internal sealed class TableReader(
             return null;
         }
 
-        var print = _print;
-        _columns.ForEach(column => print.Add(column.Read(rows)));
-        return (Convert.ToInt64(rows.GetValue(columns.ToList().IndexOf(counter)), CultureInfo.InvariantCulture), print.Value);
+        var fingerprint = _print;
+        _columns.ForEach(column => fingerprint.Add(column.Read(rows)));
+        return (Convert.ToInt64(rows.GetValue(columns.ToList().IndexOf(counter)), CultureInfo.InvariantCulture), fingerprint.Value);
     }
 
     private void Take(DbDataReader row, List<SourceRecord> records)
     {
         var value = new Struct(_schema);
-        var print = _print;
-        var isPrinted = _cursor!.Mode == ReadMode.Incrementing;
+        var fingerprint = _print;
+        var needsFingerprint = _cursor!.Mode == ReadMode.Incrementing;
         foreach (var column in _columns)
         {
-            var cell = value[column.Field.Name] = column.Read(row);
-            if (isPrinted)
+            var cell = column.Read(row);
+            value[column.Field.Name] = cell;
+            if (needsFingerprint)
             {
-                print.Add(cell);
+                fingerprint.Add(cell);
             }
         }
 
@@ -338,22 +353,46 @@ internal sealed class TableReader(
         if (_cursor.IsExact)
         {
             var counter = Convert.ToInt64(row.GetValue(_counterAt), CultureInfo.InvariantCulture);
-            _position = time.Invalid is { } invalid ? _position with { Invalid = (invalid, counter) }
-                : hasTimes && time.Valid is null ? _position
-                : _cursor.CountsApart ? _position with { Time = time.Valid, TieBreaker = counter, Invalid = null }
-                : _isCatchUp ? _position with { Counter = counter, Row = print.Value }
-                : _position with { Time = time.Valid, Counter = counter, Row = isPrinted ? print.Value : null, Invalid = null };
+            if (time.Invalid is { } invalid)
+            {
+                _position = _position with { Invalid = (invalid, counter) };
+            }
+            else if (!hasTimes || time.Valid is not null)
+            {
+                _position = GetPositionAfterRow(time.Valid, counter, fingerprint.Value);
+            }
+
             records.Add(Record(value));
             return;
         }
 
         if (_waiting is { } before)
         {
-            _position = time.IsAfter(before.Time) ? _position.Pass(before.Time) : _position;
+            if (time.IsAfter(before.Time))
+            {
+                _position = _position.Pass(before.Time);
+            }
+
             records.Add(Record(before.Value));
         }
 
         _waiting = (value, time);
+    }
+
+    private TablePosition GetPositionAfterRow(WideTime? time, long counter, long fingerprint)
+    {
+        if (_cursor!.CountsApart)
+        {
+            return _position with { Time = time, TieBreaker = counter, Invalid = null };
+        }
+
+        if (_isCatchUp)
+        {
+            return _position with { Counter = counter, Row = fingerprint };
+        }
+
+        long? row = _cursor.Mode == ReadMode.Incrementing ? fingerprint : null;
+        return _position with { Time = time, Counter = counter, Row = row, Invalid = null };
     }
 
     private async ValueTask FinishAsync(List<SourceRecord> records)
@@ -367,18 +406,30 @@ internal sealed class TableReader(
 
         var isPageFull = _dialect.ReadsInPages && _cursor!.IsExact && _countOfPage == settings.BatchRows;
         var isChosenBulk = _cursor!.Mode == ReadMode.Bulk && settings.Mode is null;
-        var pauseMs = (long)(isChosenBulk ? settings.BulkInterval : settings.PollInterval ?? SourceSettings.UsualPoll).TotalMilliseconds;
-        DueAt = Environment.TickCount64 + (isPageFull || _isCatchUp ? 0 : pauseMs);
+        var pollInterval = settings.PollInterval ?? SourceSettings.UsualPoll;
+        var pause = isChosenBulk ? settings.BulkInterval : pollInterval;
+        var pauseMs = (long)pause.TotalMilliseconds;
+        DueAt = Environment.TickCount64;
+        if (!isPageFull && !_isCatchUp)
+        {
+            DueAt += pauseMs;
+        }
+
         _isCatchUpNext = isPageFull ? _isCatchUp : !_isCatchUp;
         if (_isCatchUp && isChosenBulk)
         {
             _catchUpDueAt = Environment.TickCount64 + pauseMs;
         }
-        else if (_isCatchUp && !isPageFull && _catchUpEnd is var (counter, print) && !(_position.Counter >= counter)
-            && (settings.Suffix.Length == 0 || _countOfPage == 0))
+        else if (_isCatchUp && !isPageFull && _catchUpEnd is { } end)
         {
-            // The query by time finds the rows that were left out. A suffix may have limited the rows, so then only an empty result proves that.
-            _position = _position with { Counter = counter, Row = print };
+            // The query by time finds the rows that were left out. A suffix may have limited the rows, so then only an
+            // empty result proves that the catch-up is complete.
+            var isComplete = settings.Suffix.Length == 0 || _countOfPage == 0;
+            var hasReachedEnd = _position.Counter >= end.Counter;
+            if (isComplete && !hasReachedEnd)
+            {
+                _position = _position with { Counter = end.Counter, Row = end.Print };
+            }
         }
 
         await _rows!.DisposeAsync();
@@ -387,18 +438,27 @@ internal sealed class TableReader(
         _command = null;
     }
 
-    private SourceRecord Record(Struct value) => new(
-        partition, _cursor!.Mode == ReadMode.Bulk && !_isCatchUp ? new Dictionary<string, object?>() : _position.ToOffset(), topic, _schema, value);
+    private SourceRecord Record(Struct value)
+    {
+        var hasOffset = _cursor!.Mode != ReadMode.Bulk || _isCatchUp;
+        var offset = hasOffset ? _position.ToOffset() : new Dictionary<string, object?>();
+        return new SourceRecord(partition, offset, topic, _schema, value);
+    }
 
     /// <summary>The row's first timestamp column that is not null.</summary>
     private RowTime TimeOf(DbDataReader row)
     {
         foreach (var column in _cursor!.Times)
         {
-            var at = _selected.IndexOf(column);
-            if (!row.IsDBNull(at))
+            var ordinal = _selected.IndexOf(column);
+            if (!row.IsDBNull(ordinal))
             {
-                return _dialect.ReadTime(row, at) is { } time ? new(InUtc(time, column)) : new(null, _dialect.ReadInvalidTime(row, at));
+                if (_dialect.ReadTime(row, ordinal) is { } time)
+                {
+                    return new RowTime(InUtc(time, column));
+                }
+
+                return new RowTime(null, _dialect.ReadInvalidTime(row, ordinal));
             }
         }
 
