@@ -128,10 +128,16 @@ internal static class MqttConfig
         };
 
     /// <summary>A setting by any of its names; null where it is empty.</summary>
-    public static string? FindAny(this ConfigValues config, string name) =>
-        OtherNames.TryGetValue(name, out var other) && config.Find(other) is { Length: > 0 } value ? value
-            : config.Find(name) is { Length: > 0 } own ? own
-            : null;
+    public static string? FindAny(this ConfigValues config, string name)
+    {
+        if (OtherNames.TryGetValue(name, out var alias) && config.Find(alias) is { Length: > 0 } aliasValue)
+        {
+            return aliasValue;
+        }
+
+        var value = config.Find(name);
+        return string.IsNullOrEmpty(value) ? null : value;
+    }
 
     public static bool IsSet(this ConfigValues config, string name) => config.FindAny(name) is { } text && bool.Parse(text);
 
@@ -142,14 +148,22 @@ internal static class MqttConfig
     public static int QosOf(ConfigValues config)
     {
         var text = config.FindAny(Qos)!;
-        return text is "0" or "1" or "2" ? text[0] - '0' : throw new ConfigException(Qos, text, "Value must be 0, 1 or 2");
+        if (text is not ("0" or "1" or "2"))
+        {
+            throw new ConfigException(Qos, text, "Value must be 0, 1 or 2");
+        }
+
+        return text[0] - '0';
     }
 
     public static TimeSpan ConnectTimeoutOf(ConfigValues config) => Time(config, ConnectTimeoutMs, ConnectTimeout);
 
     /// <summary>The protocol counts whole seconds.</summary>
-    public static TimeSpan KeepAliveOf(ConfigValues config) =>
-        TimeSpan.FromSeconds(Math.Clamp(Math.Ceiling(Time(config, KeepAliveMs, KeepAlive).TotalSeconds), 1, ushort.MaxValue));
+    public static TimeSpan KeepAliveOf(ConfigValues config)
+    {
+        var seconds = Math.Ceiling(Time(config, KeepAliveMs, KeepAlive).TotalSeconds);
+        return TimeSpan.FromSeconds(Math.Clamp(seconds, 1, ushort.MaxValue));
+    }
 
     /// <summary>Adds default converters that keep payloads unchanged, unless the user has named others.</summary>
     public static Dictionary<string, string?> WithConverters(this IReadOnlyDictionary<string, string?> settings)
@@ -168,8 +182,15 @@ internal static class MqttConfig
             IsVisible = config => config.Find(name) is not null
         };
 
-    private static TimeSpan Time(ConfigValues config, string milliseconds, string seconds) =>
-        config.Find(milliseconds) is null ? TimeSpan.FromSeconds(config.GetLong(seconds)) : config.GetMs(milliseconds);
+    private static TimeSpan Time(ConfigValues config, string millisecondsKey, string secondsKey)
+    {
+        if (config.Find(millisecondsKey) is not null)
+        {
+            return config.GetMs(millisecondsKey);
+        }
+
+        return TimeSpan.FromSeconds(config.GetLong(secondsKey));
+    }
 
     private static string? FindQosProblem(object value) => (int)value is < 0 or > 2 ? "Value must be 0, 1 or 2" : null;
 }

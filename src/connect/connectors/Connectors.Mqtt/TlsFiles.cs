@@ -17,18 +17,26 @@ internal static class TlsFiles
     /// <exception cref="ConfigException">A file cannot be read.</exception>
     public static MqttClientTlsOptions Read(ConfigValues config, string host)
     {
-        var roots = config.FindAny(MqttConfig.TrustStore) is { } path
-            ? Open(MqttConfig.TrustStore, path, () => ReadRoots(path, config.Find(MqttConfig.TrustStoreSecret)))
-            : null;
+        X509Certificate2Collection? roots = null;
+        if (config.FindAny(MqttConfig.TrustStore) is { } path)
+        {
+            roots = Open(MqttConfig.TrustStore, path, () => ReadRoots(path, config.Find(MqttConfig.TrustStoreSecret)));
+        }
+
+        DefaultMqttCertificatesProvider? clientCertificates = null;
+        if (config.FindAny(MqttConfig.KeyStore) is { } keyStore)
+        {
+            var certificate = Open(MqttConfig.KeyStore, keyStore, () => ReadOwn(keyStore, config));
+            clientCertificates = new DefaultMqttCertificatesProvider([certificate]);
+        }
+
         return new MqttClientTlsOptions
         {
             UseTls = true,
             TargetHost = host,
             RevocationMode = X509RevocationMode.NoCheck,
             CertificateValidationHandler = server => IsTrusted(server, roots),
-            ClientCertificatesProvider = config.FindAny(MqttConfig.KeyStore) is { } own
-                ? new DefaultMqttCertificatesProvider([Open(MqttConfig.KeyStore, own, () => ReadOwn(own, config))])
-                : null,
+            ClientCertificatesProvider = clientCertificates,
         };
     }
 

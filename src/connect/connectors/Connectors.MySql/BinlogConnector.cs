@@ -20,9 +20,13 @@ public abstract class BinlogConnector(string name) : ChangeConnector(MySqlConfig
         {
             var settings = new MySqlSettings(config, connector);
             var server = new Server(config);
-            return StartAsync(
-                context, settings, offset => new ChangeSource(server, settings, context, Progress, offset is null ? null : Position.Read(offset)),
-                cancellation);
+            return StartAsync(context, settings, CreateSource, cancellation);
+
+            ChangeSource CreateSource(IReadOnlyDictionary<string, object?>? offset)
+            {
+                var position = offset is null ? null : Position.Read(offset);
+                return new ChangeSource(server, settings, context, Progress, position);
+            }
         }
     }
 }

@@ -35,9 +35,9 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
         {
             try
             {
-                using var limited = new CancellationTokenSource(CloseTimeout);
+                using var timeout = new CancellationTokenSource(CloseTimeout);
                 await client.DisconnectAsync(
-                    new MqttClientDisconnectOptions { SessionExpiryInterval = client.Options.SessionExpiryInterval }, limited.Token);
+                    new MqttClientDisconnectOptions { SessionExpiryInterval = client.Options.SessionExpiryInterval }, timeout.Token);
             }
             catch (Exception e) when (e is MqttCommunicationException or MqttClientNotConnectedException or OperationCanceledException)
             {
@@ -51,10 +51,13 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
 
     protected override Task StartAsync(ConfigValues config, CancellationToken cancellation)
     {
-        var task = config.Settings.GetValueOrDefault(MqttSourceConnector.Task) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : 0;
-        (_topics, _broker) = (new TopicNames(config), new Broker(config, $"milena-{Context.ConnectorName}", task));
-        (_qos, _isRetained, _takesProperties) =
-            ((MqttQualityOfServiceLevel)MqttConfig.QosOf(config), config.IsSet(MqttConfig.Retained), config.GetString(MqttConfig.Version) == "5");
+        var taskSetting = config.Settings.GetValueOrDefault(MqttSourceConnector.Task);
+        var task = taskSetting is null ? 0 : int.Parse(taskSetting, CultureInfo.InvariantCulture);
+        _topics = new TopicNames(config);
+        _broker = new Broker(config, $"milena-{Context.ConnectorName}", task);
+        _qos = (MqttQualityOfServiceLevel)MqttConfig.QosOf(config);
+        _isRetained = config.IsSet(MqttConfig.Retained);
+        _takesProperties = config.GetString(MqttConfig.Version) == "5";
         return Task.CompletedTask;
     }
 
@@ -63,18 +66,20 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
         try
         {
             var client = await ConnectAsync(cancellation);
-            foreach (var some in records.Chunk(_atOnce))
+            foreach (var batch in records.Chunk(_atOnce))
             {
-                await PublishAsync(client, some, cancellation);
+                await PublishAsync(client, batch, cancellation);
             }
         }
-        catch (Exception e)
-            when (e is MqttCommunicationException or MqttClientNotConnectedException or MqttClientDisconnectedException or OperationCanceledException
-                && !cancellation.IsCancellationRequested)
+        catch (Exception e) when (IsConnectionFailure(e) && !cancellation.IsCancellationRequested)
         {
             throw new RetriableException(e.GetBaseException().Message, e);
         }
     }
+
+    private static bool IsConnectionFailure(Exception error) =>
+        error is MqttCommunicationException or MqttClientNotConnectedException or MqttClientDisconnectedException
+            or OperationCanceledException;
 
     private async ValueTask<IMqttClient> ConnectAsync(CancellationToken cancellation)
     {
@@ -89,22 +94,28 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
         _maxPacketBytes = session.MaximumPacketSize is > 0 ? session.MaximumPacketSize : null;
 
         // With QoS 2, send one message at a time: brokers order messages by the second exchange, whose order this task does not control.
-        _atOnce = _qos == MqttQualityOfServiceLevel.ExactlyOnce
-            ? 1
-            : Math.Min(MaxConcurrency, session.ReceiveMaximum is > 0 and var max ? max : MaxConcurrency);
+        var brokerLimit = session.ReceiveMaximum is > 0 ? session.ReceiveMaximum.Value : MaxConcurrency;
+        _atOnce = _qos == MqttQualityOfServiceLevel.ExactlyOnce ? 1 : Math.Min(MaxConcurrency, brokerLimit);
         return _client;
     }
 
     /// <summary>Sends messages one after the other, and waits for the responses to all of them.</summary>
     private async Task PublishAsync(IMqttClient client, IReadOnlyList<SinkRecord> records, CancellationToken cancellation)
     {
-        using var limited = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limited.CancelAfter(client.Options.Timeout);
-        var sends = records.Select(record => (Record: record, Task: SendAsync(client, record, limited.Token))).ToList();
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(client.Options.Timeout);
+        var sends = records.Select(record => (Record: record, Task: SendAsync(client, record, timeout.Token))).ToList();
 
         // Wait for all responses, so that it is known which messages arrived if one fails.
         await Task.WhenAll(sends.Select(send => send.Task)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        sends.FindAll(send => send.Task.IsCompletedSuccessfully).ForEach(send => MarkDone(send.Record));
+        foreach (var (record, send) in sends)
+        {
+            if (send.IsCompletedSuccessfully)
+            {
+                MarkDone(record);
+            }
+        }
+
         foreach (var (record, send) in sends.Where(send => !send.Task.IsCompletedSuccessfully))
         {
             var error = send.Exception?.InnerException
@@ -126,10 +137,7 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
             PayloadSegment = new ArraySegment<byte>(Payload.Of(record.ValueSchema, record.Value)),
             QualityOfServiceLevel = _qos,
             Retain = _isRetained,
-            UserProperties = _takesProperties && record.Headers.Count > 0
-                ? [.. record.Headers.Select(header =>
-                    new MqttUserProperty(header.Name, (ReadOnlyMemory<byte>)Payload.Of(header.Schema, header.Value)))]
-                : null,
+            UserProperties = CreateUserProperties(record),
         };
 
         // The broker would close the connection, which looks like an outage.
@@ -152,14 +160,37 @@ internal sealed class MqttSinkTask() : BatchSinkTask("broker")
         }
     }
 
+    private List<MqttUserProperty>? CreateUserProperties(SinkRecord record)
+    {
+        if (!_takesProperties || record.Headers.Count == 0)
+        {
+            return null;
+        }
+
+        var properties = record.Headers.Select(header =>
+            new MqttUserProperty(header.Name, (ReadOnlyMemory<byte>)Payload.Of(header.Schema, header.Value)));
+        return [.. properties];
+    }
+
     /// <summary>The size of the PUBLISH packet in MQTT 5.</summary>
     private long SizeOf(MqttApplicationMessage message)
     {
-        var properties = message.UserProperties?.Sum(property => 5L + Encoding.UTF8.GetByteCount(property.Name) + property.ValueBuffer.Length) ?? 0;
-        var packetId = _qos == MqttQualityOfServiceLevel.AtMostOnce ? 0 : 2;
-        return 1 + WithLength(2 + Encoding.UTF8.GetByteCount(message.Topic) + packetId + WithLength(properties) + message.Payload.Length);
+        const int PacketTypeBytes = 1;
+        const int StringLengthBytes = 2;
+        const long PropertyIdBytes = 1;
 
-        // A length has 7 bits in each byte.
-        static long WithLength(long bytes) => bytes + 1 + (long.Log2(bytes) / 7);
+        var properties = message.UserProperties?.Sum(GetPropertySize) ?? 0;
+        var packetId = _qos == MqttQualityOfServiceLevel.AtMostOnce ? 0 : sizeof(ushort);
+        var topic = StringLengthBytes + Encoding.UTF8.GetByteCount(message.Topic);
+        var body = topic + packetId + AddLengthPrefix(properties) + message.Payload.Length;
+        return PacketTypeBytes + AddLengthPrefix(body);
+
+        static long GetPropertySize(MqttUserProperty property) =>
+            PropertyIdBytes
+            + StringLengthBytes + Encoding.UTF8.GetByteCount(property.Name)
+            + StringLengthBytes + property.ValueBuffer.Length;
+
+        // The prefix is a varint with 7 bits in each byte.
+        static long AddLengthPrefix(long bytes) => bytes + 1 + (long.Log2(bytes) / 7);
     }
 }

@@ -4,9 +4,7 @@ namespace Milena.Connectors.Mqtt;
 internal sealed class TopicNames(ConfigValues config)
 {
     private readonly string _format = config.GetString(MqttSinkConnector.TopicFormat);
-    private readonly Dictionary<string, string> _targets = config.FindAny(MqttConfig.Kcql) is { } kcql
-        ? Kcql.Parse(kcql).GroupBy(statement => statement.Source).ToDictionary(group => group.Key, group => group.Last().Target)
-        : [];
+    private readonly Dictionary<string, string> _targets = ReadKcqlTargets(config);
 
     /// <exception cref="DataException">No valid topic can be made from the record.</exception>
     public string Of(SinkRecord record)
@@ -21,10 +19,8 @@ internal sealed class TopicNames(ConfigValues config)
         var name = format.Replace("${topic}", record.Topic, StringComparison.Ordinal);
         if (name.Contains("${key}", StringComparison.Ordinal))
         {
-            name = name.Replace(
-                "${key}",
-                Payload.TextOf(record.KeySchema, record.Key ?? throw new DataException("The record has no key, which is to be its MQTT topic.")),
-                StringComparison.Ordinal);
+            var key = record.Key ?? throw new DataException("The record has no key, which is to be its MQTT topic.");
+            name = name.Replace("${key}", Payload.TextOf(record.KeySchema, key), StringComparison.Ordinal);
         }
 
         if (name.Length == 0 || name.AsSpan().IndexOfAny("+#\0") >= 0)
@@ -33,5 +29,20 @@ internal sealed class TopicNames(ConfigValues config)
         }
 
         return name;
+    }
+
+    /// <summary>Maps each source topic to the target of its last KCQL statement.</summary>
+    private static Dictionary<string, string> ReadKcqlTargets(ConfigValues config)
+    {
+        var targets = new Dictionary<string, string>();
+        if (config.FindAny(MqttConfig.Kcql) is { } kcql)
+        {
+            foreach (var statement in Kcql.Parse(kcql))
+            {
+                targets[statement.Source] = statement.Target;
+            }
+        }
+
+        return targets;
     }
 }

@@ -62,19 +62,20 @@ internal sealed class Inbox
 
     public async Task AddAsync(MqttPublishPacket packet, IMqttChannelAdapter connection, CancellationToken cancellation)
     {
-        IncomingMessage? known = null;
+        IncomingMessage? redelivered = null;
         lock (_lock)
         {
-            var isConfirmed = packet.QualityOfServiceLevel != MqttQualityOfServiceLevel.AtMostOnce;
-            if (isConfirmed && packet.Dup && _unconfirmed.TryGetValue(packet.PacketIdentifier, out known) && known.Packet.Topic == packet.Topic)
+            var needsAck = packet.QualityOfServiceLevel != MqttQualityOfServiceLevel.AtMostOnce;
+            var original = needsAck && packet.Dup ? _unconfirmed.GetValueOrDefault(packet.PacketIdentifier) : null;
+            if (original is not null && original.Packet.Topic == packet.Topic)
             {
-                known.Connection = connection;
+                original.Connection = connection;
+                redelivered = original;
             }
             else
             {
-                known = null;
                 var message = new IncomingMessage(packet, connection);
-                if (isConfirmed)
+                if (needsAck)
                 {
                     _unconfirmed[packet.PacketIdentifier] = message;
                 }
@@ -88,9 +89,9 @@ internal sealed class Inbox
             }
         }
 
-        if (known is { HasArrived: true })
+        if (redelivered is { HasArrived: true })
         {
-            await ConfirmAsync(known, cancellation);
+            await ConfirmAsync(redelivered, cancellation);
         }
     }
 
@@ -111,7 +112,7 @@ internal sealed class Inbox
     public async Task ConfirmAsync(IncomingMessage message, CancellationToken cancellation)
     {
         var id = message.Packet.PacketIdentifier;
-        var isOnce = message.Packet.QualityOfServiceLevel == MqttQualityOfServiceLevel.ExactlyOnce;
+        var isExactlyOnce = message.Packet.QualityOfServiceLevel == MqttQualityOfServiceLevel.ExactlyOnce;
         IMqttChannelAdapter connection;
         lock (_lock)
         {
@@ -123,7 +124,7 @@ internal sealed class Inbox
             }
 
             connection = message.Connection;
-            if (!isOnce)
+            if (!isExactlyOnce)
             {
                 // With QoS 1, the broker may reuse the id as soon as it has the acknowledgement. With QoS 2, the id stays in use
                 // until the second exchange.
@@ -133,8 +134,9 @@ internal sealed class Inbox
 
         try
         {
-            await connection.SendPacketAsync(
-                isOnce ? new MqttPubRecPacket { PacketIdentifier = id } : new MqttPubAckPacket { PacketIdentifier = id }, cancellation);
+            MqttPacketWithIdentifier ack = isExactlyOnce ? new MqttPubRecPacket() : new MqttPubAckPacket();
+            ack.PacketIdentifier = id;
+            await connection.SendPacketAsync(ack, cancellation);
         }
         catch (Exception) when (!cancellation.IsCancellationRequested)
         {

@@ -42,22 +42,17 @@ public sealed class MqttSourceConnector : SourceConnector
             Importance = ConfigImportance.Low
         });
 
-    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation) => new(
-    [
-        .. MqttConfig.FindProblems(config),
-        .. ConfigChecks.ProblemsOf(config.Find(MqttConfig.Kcql) is null ? Topics : MqttConfig.Kcql, () => Subscription.Of(config)),
-    ]);
+    public override ValueTask<IReadOnlyList<ConfigProblem>> FindProblemsAsync(ConfigValues config, CancellationToken cancellation)
+    {
+        var sharedProblems = MqttConfig.FindProblems(config);
+        var topicsKey = config.Find(MqttConfig.Kcql) is null ? Topics : MqttConfig.Kcql;
+        return new([.. sharedProblems, .. ConfigChecks.ProblemsOf(topicsKey, () => Subscription.Of(config))]);
+    }
 
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
         _config = config;
-        context.ReportStatus("messages", (MqttConfig.QosOf(config), config.IsSet(MqttConfig.CleanSession)) switch
-        {
-            (0, _) => $"With {MqttConfig.Qos}=0, messages are lost while the connector is away. "
-                + $"{MqttConfig.Qos}=1 and {MqttConfig.CleanSession}=false keep them.",
-            (_, true) => $"With {MqttConfig.CleanSession}=true, messages are lost while the connector is away.",
-            _ => null,
-        });
+        context.ReportStatus("messages", FindMessageLossWarning(config));
         return System.Threading.Tasks.Task.CompletedTask;
     }
 
@@ -65,11 +60,7 @@ public sealed class MqttSourceConnector : SourceConnector
     {
         var all = Subscription.Of(_config);
         var count = all.Any(subscription => subscription.IsShared) ? max : Math.Min(max, all.Count);
-        return new([.. Enumerable.Range(0, count).Select(index => new Dictionary<string, string?>(_config.Settings.WithConverters())
-        {
-            [Task] = index.ToString(CultureInfo.InvariantCulture),
-            [Tasks] = count.ToString(CultureInfo.InvariantCulture),
-        })]);
+        return new([.. Enumerable.Range(0, count).Select(index => CreateTaskSettings(index, count))]);
     }
 
     public override SourceTask CreateTask() => new MqttSourceTask();
@@ -80,5 +71,30 @@ public sealed class MqttSourceConnector : SourceConnector
         {
             throw new ConnectException("An MQTT broker itself knows what has been read: there are no offsets to set.");
         }
+    }
+
+    private Dictionary<string, string?> CreateTaskSettings(int index, int count) =>
+        new(_config.Settings.WithConverters())
+        {
+            [Task] = index.ToString(CultureInfo.InvariantCulture),
+            [Tasks] = count.ToString(CultureInfo.InvariantCulture),
+        };
+
+    private static string? FindMessageLossWarning(ConfigValues config)
+    {
+        var qos = MqttConfig.QosOf(config);
+        var isCleanSession = config.IsSet(MqttConfig.CleanSession);
+        if (qos == 0)
+        {
+            return $"With {MqttConfig.Qos}=0, messages are lost while the connector is away. "
+                + $"{MqttConfig.Qos}=1 and {MqttConfig.CleanSession}=false keep them.";
+        }
+
+        if (isCleanSession)
+        {
+            return $"With {MqttConfig.CleanSession}=true, messages are lost while the connector is away.";
+        }
+
+        return null;
     }
 }

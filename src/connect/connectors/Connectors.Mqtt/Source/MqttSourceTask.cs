@@ -25,30 +25,37 @@ internal sealed class MqttSourceTask : SourceTask
 
     public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
-        var task = NumberOf(MqttSourceConnector.Task, 0);
-        var tasks = NumberOf(MqttSourceConnector.Tasks, 1);
+        var task = GetIntSetting(MqttSourceConnector.Task, 0);
+        var tasks = GetIntSetting(MqttSourceConnector.Tasks, 1);
         var broker = new Broker(config, $"milena-{context.ConnectorName}", task);
         var qos = MqttConfig.QosOf(config);
         _subscriptions = Subscription.ForTask(Subscription.Of(config), task, tasks);
         _partition = new Dictionary<string, object?> { [Client] = broker.ClientId };
-        List<string> wanted = [.. _subscriptions.Select(subscription => subscription.Filter).Distinct()];
+        List<string> filters = [.. _subscriptions.Select(subscription => subscription.Filter).Distinct()];
 
         // The offset stores the subscriptions, so that unwanted ones can be removed: the broker keeps them with the session but cannot list them.
-        var before = (await context.FindOffsetAsync(_partition, cancellation))?.GetValueOrDefault(Subscribed) as string;
+        var storedOffset = await context.FindOffsetAsync(_partition, cancellation);
         var prefix = $"{qos}\n";
-        _offset = new Dictionary<string, object?> { [Subscribed] = prefix + string.Join('\n', wanted) };
+        string[] previousFilters = [];
+        if (storedOffset?.GetValueOrDefault(Subscribed) is string stored
+            && stored.StartsWith(prefix, StringComparison.Ordinal))
+        {
+            previousFilters = stored[prefix.Length..].Split('\n');
+        }
+
+        _offset = new Dictionary<string, object?> { [Subscribed] = prefix + string.Join('\n', filters) };
         _subscriber = new Subscriber(
-            broker, wanted, before?.StartsWith(prefix, StringComparison.Ordinal) == true ? before[prefix.Length..].Split('\n') : [], qos, _inbox,
-            reported => context.ReportFailure("broker", reported));
+            broker, filters, previousFilters, qos, _inbox, reason => context.ReportFailure("broker", reason));
         _subscriber.Start();
 
-        int NumberOf(string name, int otherwise) =>
-            config.Settings.GetValueOrDefault(name) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : otherwise;
+        int GetIntSetting(string name, int defaultValue) =>
+            config.Settings.GetValueOrDefault(name) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : defaultValue;
     }
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
-        var messages = await _inbox.TakeAsync(MaxRecords, _inFlight.Count > 0 ? _wait : MaxWait, cancellation);
+        var timeout = _inFlight.Count > 0 ? _wait : MaxWait;
+        var messages = await _inbox.TakeAsync(MaxRecords, timeout, cancellation);
         if (messages.Count == 0)
         {
             _wait = _wait * 2 < MaxWait ? _wait * 2 : MaxWait;

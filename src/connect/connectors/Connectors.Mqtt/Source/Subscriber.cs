@@ -8,9 +8,9 @@ namespace Milena.Connectors.Mqtt;
 /// <summary>Keeps a connection with its subscriptions, and reconnects when it is lost.</summary>
 /// <param name="wanted">Filters of topics.</param>
 /// <param name="subscribed">Filters that an earlier task has subscribed to: the broker may still have its session.</param>
-/// <param name="tell">Called with the reason for waiting, or with null when connected.</param>
+/// <param name="reportFailure">Called with the reason for waiting, or with null when connected.</param>
 internal sealed class Subscriber(
-    Broker broker, IReadOnlyList<string> wanted, IReadOnlyList<string> subscribed, int qos, Inbox inbox, Action<string?> tell) : IAsyncDisposable
+    Broker broker, IReadOnlyList<string> wanted, IReadOnlyList<string> subscribed, int qos, Inbox inbox, Action<string?> reportFailure) : IAsyncDisposable
 {
     private static readonly TimeSpan CloseTimeout = TimeSpan.FromSeconds(2);
 
@@ -20,7 +20,7 @@ internal sealed class Subscriber(
     private Task _running = Task.CompletedTask;
     private volatile Exception? _failure;
 
-    public void Start() => _running = SupervisedLoop.Restarts((error, _) => tell($"Waits for {broker.Name}: {error.Message}"))
+    public void Start() => _running = SupervisedLoop.Restarts((error, _) => reportFailure($"Waits for {broker.Name}: {error.Message}"))
         .Unless(error => error is not RetriableException, error => _failure = error)
         .Start(async () => throw new RetriableException(await StayAsync()), _ending.Token);
 
@@ -43,8 +43,8 @@ internal sealed class Subscriber(
         {
             if (end.ClientWasConnected)
             {
-                lost.TrySetResult(
-                    $"the connection was lost: {end.ReasonString ?? end.Exception?.GetBaseException().Message ?? end.Reason.ToString()}");
+                var reason = end.ReasonString ?? end.Exception?.GetBaseException().Message ?? end.Reason.ToString();
+                lost.TrySetResult($"the connection was lost: {reason}");
             }
 
             return Task.CompletedTask;
@@ -53,7 +53,7 @@ internal sealed class Subscriber(
         try
         {
             await SubscribeAsync(client, session.IsSessionPresent);
-            tell(null);
+            reportFailure(null);
             return await lost.Task.WaitAsync(_ending.Token);
         }
         catch (Exception e) when (e is not ConnectException && !_ending.IsCancellationRequested)
@@ -72,16 +72,16 @@ internal sealed class Subscriber(
     private async Task SubscribeAsync(IMqttClient client, bool isSessionPresent)
     {
         var existing = isSessionPresent ? _subscribed : [];
-        using var limited = CancellationTokenSource.CreateLinkedTokenSource(_ending.Token);
-        limited.CancelAfter(client.Options.Timeout);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_ending.Token);
+        timeout.CancelAfter(client.Options.Timeout);
         if (existing.Except(wanted).ToList() is { Count: > 0 } unwanted)
         {
-            await client.UnsubscribeAsync(new MqttClientUnsubscribeOptions { TopicFilters = unwanted }, limited.Token);
+            await client.UnsubscribeAsync(new MqttClientUnsubscribeOptions { TopicFilters = unwanted }, timeout.Token);
         }
 
         if (wanted.Except(existing).ToList() is { Count: > 0 } missing)
         {
-            var result = await client.SubscribeAsync(new MqttClientSubscribeOptions { TopicFilters = [.. missing.Select(FilterOf)] }, limited.Token);
+            var result = await client.SubscribeAsync(new MqttClientSubscribeOptions { TopicFilters = [.. missing.Select(FilterOf)] }, timeout.Token);
             if (result.Items.FirstOrDefault(item => item.ResultCode > MqttClientSubscribeResultCode.GrantedQoS2) is { } rejected)
             {
                 throw new ConnectException($"{broker.Name} refuses the subscription to {rejected.TopicFilter.Topic}: {rejected.ResultCode}");
@@ -104,12 +104,12 @@ internal sealed class Subscriber(
 
         try
         {
-            using var limited = new CancellationTokenSource(CloseTimeout);
+            using var timeout = new CancellationTokenSource(CloseTimeout);
             // Ping first: its response shows that the broker has processed the earlier acknowledgements, which the disconnect could otherwise
             // overtake.
-            await client.PingAsync(limited.Token);
+            await client.PingAsync(timeout.Token);
             await client.DisconnectAsync(
-                new MqttClientDisconnectOptions { SessionExpiryInterval = client.Options.SessionExpiryInterval }, limited.Token);
+                new MqttClientDisconnectOptions { SessionExpiryInterval = client.Options.SessionExpiryInterval }, timeout.Token);
         }
         catch (Exception e)
             when (e is MQTTnet.Exceptions.MqttCommunicationException or OperationCanceledException

@@ -17,19 +17,21 @@ internal sealed partial record Subscription(string Filter, string Target)
     /// <exception cref="ConfigException">Nothing is wanted, or a filter is wrong.</exception>
     public static IReadOnlyList<Subscription> Of(ConfigValues config)
     {
-        IReadOnlyList<Subscription> all = config.FindAny(MqttConfig.Kcql) is { } kcql
-            ? [.. Kcql.Parse(kcql).Select(statement => new Subscription(statement.Source, statement.Target))]
-            :
-            [
-                .. config.GetList(MqttSourceConnector.Topics).Where(topic => topic.Length > 0).Distinct()
-                    .Select(topic => new Subscription(topic, config.GetString(MqttSourceConnector.Target)))
-            ];
-        return all.Count == 0
-            ? throw new ConfigException($"The required setting \"{MqttSourceConnector.Topics}\" is missing.")
-            : all.FirstOrDefault(subscription => !IsFilter(subscription.Filter)) is { } wrong
-                ? throw new ConfigException(
-                    MqttSourceConnector.Topics, wrong.Filter, "In a topic, + stands for one whole level, and # for all levels at the end.")
-            : all;
+        var subscriptions = ReadSubscriptions(config);
+        if (subscriptions.Count == 0)
+        {
+            throw new ConfigException($"The required setting \"{MqttSourceConnector.Topics}\" is missing.");
+        }
+
+        if (subscriptions.Find(subscription => !IsFilter(subscription.Filter)) is { } invalid)
+        {
+            throw new ConfigException(
+                MqttSourceConnector.Topics,
+                invalid.Filter,
+                "In a topic, + stands for one whole level, and # for all levels at the end.");
+        }
+
+        return subscriptions;
     }
 
     /// <summary>The subscriptions of one task: all shared ones, and its part of the others.</summary>
@@ -42,21 +44,41 @@ internal sealed partial record Subscription(string Filter, string Target)
     /// </summary>
     public static string TargetOf(IReadOnlyList<Subscription> all, string topic)
     {
-        var target = (all.Count == 1 ? all[0] : all.FirstOrDefault(subscription => subscription.Matches(topic)) ?? all[0]).Target;
+        var match = all.Count == 1 ? all[0] : all.FirstOrDefault(subscription => subscription.Matches(topic));
+        var target = (match ?? all[0]).Target;
         return target == "$" ? Forbidden().Replace(topic.TrimStart('/'), "_") : target;
     }
 
-    private bool Matches(string topic) =>
-        MqttTopicFilterComparer.Compare(topic, IsShared ? Filter.Split('/', 3)[^1] : Filter) == MqttTopicFilterCompareResult.IsMatch;
+    private static List<Subscription> ReadSubscriptions(ConfigValues config)
+    {
+        if (config.FindAny(MqttConfig.Kcql) is { } kcql)
+        {
+            return [.. Kcql.Parse(kcql).Select(statement => new Subscription(statement.Source, statement.Target))];
+        }
+
+        var topics = config.GetList(MqttSourceConnector.Topics).Where(topic => topic.Length > 0).Distinct();
+        return [.. topics.Select(topic => new Subscription(topic, config.GetString(MqttSourceConnector.Target)))];
+    }
+
+    private bool Matches(string topic)
+    {
+        var filterWithoutGroup = IsShared ? Filter.Split('/', 3)[^1] : Filter;
+        return MqttTopicFilterComparer.Compare(topic, filterWithoutGroup) == MqttTopicFilterCompareResult.IsMatch;
+    }
 
     private static bool IsFilter(string filter)
     {
         var levels = filter.Split('/');
-        return filter.Length > 0
-            && levels.Index()
-                .All(
-                    level =>
-                        level.Item is "+" || (level.Item is "#" && level.Index == levels.Length - 1) || level.Item.AsSpan().IndexOfAny("+#\0") < 0);
+        foreach (var (index, level) in levels.Index())
+        {
+            var isWildcard = level == "+" || (level == "#" && index == levels.Length - 1);
+            if (!isWildcard && level.AsSpan().ContainsAny("+#\0"))
+            {
+                return false;
+            }
+        }
+
+        return filter.Length > 0;
     }
 
     [GeneratedRegex("[^a-zA-Z0-9._-]")]

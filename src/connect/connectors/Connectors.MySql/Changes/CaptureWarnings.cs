@@ -27,10 +27,18 @@ internal sealed class CaptureWarnings(ISourceTaskContext context)
         $"A session logs statements in place of rows, last before {end}. Changes are missed if they reach a captured table through a trigger "
         + "that the user may not see, or through a trigger, view or function that was changed since. Every session needs binlog_format=ROW.");
 
-    public void WarnOfCascades(IReadOnlyList<TableName> tables) => context.ReportStatus(
-        "cascades",
-        tables.Count == 0
-            ? null
-            : "The server does not log the changes that foreign keys make by CASCADE or SET NULL, so they have no records. "
-                + $"Tables: {new NameList().Add(tables.Select(table => table.ToString()))}.");
+    public void WarnOfCascades(IReadOnlyList<TableName> tables)
+    {
+        if (tables.Count == 0)
+        {
+            context.ReportStatus("cascades", null);
+            return;
+        }
+
+        var names = new NameList().Add(tables.Select(table => table.ToString()));
+        context.ReportStatus(
+            "cascades",
+            "The server does not log the changes that foreign keys make by CASCADE or SET NULL, so they have no records. "
+            + $"Tables: {names}.");
+    }
 }

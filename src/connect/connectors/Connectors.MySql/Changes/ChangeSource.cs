@@ -23,15 +23,21 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
     /// <summary>Whether changes are read. Never in a preview, which must not take the place of the connector among the server's replicas.</summary>
     private bool HasChanges => settings.Snapshot != "initial_only" && !context.IsPreview;
 
-    private MissedChanges Missed => new(settings, context, forget: () => (_position, _stream) = (null, null));
+    private MissedChanges Missed => new(settings, context, forget: ForgetPosition);
 
-    public IAsyncEnumerable<SourceRecord> ReadAsync(CancellationToken cancellation) => Missed.WatchAsync(
-        ReadOnAsync(cancellation),
-        error => error is ServerException { IsLogMissing: true } ? $"the server cannot send its log from the offset: {error.Message}" : null,
-        cancellation);
+    public IAsyncEnumerable<SourceRecord> ReadAsync(CancellationToken cancellation) =>
+        Missed.WatchAsync(ReadOnAsync(cancellation), DescribeMissingLog, cancellation);
 
-    public IReadOnlyDictionary<string, object?>? FindRest() =>
-        _stream?.Rest is { } rest && !ReferenceEquals(rest, _rest) ? (_rest = rest).ToOffset() : null;
+    public IReadOnlyDictionary<string, object?>? FindRest()
+    {
+        if (_stream?.Rest is not { } idlePosition || ReferenceEquals(idlePosition, _rest))
+        {
+            return null;
+        }
+
+        _rest = idlePosition;
+        return idlePosition.ToOffset();
+    }
 
     public async Task RunAsync(string statement, CancellationToken cancellation)
     {
@@ -51,6 +57,29 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
         return ValueTask.CompletedTask;
     }
 
+    private void ForgetPosition()
+    {
+        _position = null;
+        _stream = null;
+    }
+
+    private static string? DescribeMissingLog(Exception error)
+    {
+        var isLogMissing = error is ServerException { IsLogMissing: true };
+        return isLogMissing ? $"the server cannot send its log from the offset: {error.Message}" : null;
+    }
+
+    private bool NeedsSnapshot()
+    {
+        var isBeginning = _position is null or { IsInSnapshot: true };
+        return settings.Snapshot switch
+        {
+            "no_data" or "schema_only" => false,
+            "always" => isBeginning || !_hasSnapshot,
+            _ => isBeginning,
+        };
+    }
+
     private async IAsyncEnumerable<SourceRecord> ReadOnAsync([EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var session = await server.OpenAsync(cancellation);
@@ -61,44 +90,32 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
         if (HasChanges)
         {
             await state.CheckAsync(session, tables, cancellation);
-            _warnings.WarnOfCascades(state.LogsCascades ? [] : await catalog.FindCascadingAsync(tables, cancellation));
+            var cascading = state.LogsCascades ? [] : await catalog.FindCascadingAsync(tables, cancellation);
+            _warnings.WarnOfCascades(cascading);
         }
 
         var types = new ColumnTypes(settings, _warnings);
         var history = new TableHistory(server, session, state, settings, await CharacterSets.LoadAsync(session, cancellation), types);
         List<Statement> rewrites = [];
-        var isBeginning = _position is null or { IsInSnapshot: true };
-        if (settings.Snapshot is not ("no_data" or "schema_only") && (isBeginning || (settings.Snapshot == "always" && !_hasSnapshot)))
+        if (NeedsSnapshot())
         {
-            await using var reading = await server.OpenAsync(cancellation);
-            var snapshot = new Snapshot(server, reading, state, settings, _envelope, context, types);
+            await using var snapshotSession = await server.OpenAsync(cancellation);
+            var snapshot = new Snapshot(server, snapshotSession, state, settings, _envelope, context, types);
             var next = await snapshot.BeginAsync(HasChanges, cancellation);
-            var at = next.Point;
+            var snapshotPoint = next.Point;
             if (HasChanges)
             {
                 await history.LoadAsync(cancellation);
-                // Replay the changes since an earlier position after the snapshot, so that rows deleted meanwhile are also deleted in the topics.
-                if (_position is { } earlier && await FindRewritesAsync(session, state, earlier, cancellation) is { } found)
-                {
-                    rewrites = found;
-                    next = new Position(earlier.Point, earlier.Gtids, earlier.LogOf) { FileCreated = earlier.FileCreated };
-                }
-                else
-                {
-                    next = await CompleteAsync(session, state, next, cancellation);
-                    if (_position is not null)
-                    {
-                        Missed.Report("the server's log does not continue at the offset");
-                    }
-                }
+                (next, rewrites) = await ChooseStreamStartAsync(session, state, next, cancellation);
             }
 
-            var read = await snapshot.ListAsync(cancellation);
+            var snapshotTables = await snapshot.ListAsync(cancellation);
             // The replay overwrites rows that DDL has converted or brought since, so an incremental snapshot reads those tables after it.
-            progress.Reset(read.Where(table => !rewrites.Exists(statement => statement.Touches(table))).Select(ChunkSource.Named));
+            progress.Reset(snapshotTables.Where(table => !rewrites.Exists(statement => statement.Touches(table))).Select(ChunkSource.Named));
             // Store the position before the first row: after a crash, it tells from where the rows that have arrived must be followed.
-            yield return SourceRecord.OfOffset(_envelope.Partition, (_position = next with { IsInSnapshot = true }).ToOffset());
-            await foreach (var record in snapshot.ReadAsync(read, at, next, cancellation))
+            _position = next with { IsInSnapshot = true };
+            yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());
+            await foreach (var record in snapshot.ReadAsync(snapshotTables, snapshotPoint, next, cancellation))
             {
                 yield return record;
             }
@@ -139,16 +156,47 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
         throw new IOException("The server has stopped sending its log.");
     }
 
-    private IAsyncEnumerable<LogEvent> ReadLog(ServerState state, Position from, uint serverId, CancellationToken cancellation) =>
-        LogReader.ReadAsync(server, from.Point, from.Gtids is null ? null : GtidSet.Parse(from.Gtids, state.IsMariaDb), serverId, cancellation);
+    /// <summary>Chooses where streaming starts after a snapshot.</summary>
+    /// <returns>That position, and the statements since then that may have changed rows without logging them.</returns>
+    private async Task<(Position Start, List<Statement> Rewrites)> ChooseStreamStartAsync(
+        Session session, ServerState state, Position snapshotPosition, CancellationToken cancellation)
+    {
+        // Replay the changes since an earlier position after the snapshot, so that rows deleted meanwhile are also
+        // deleted in the topics.
+        if (_position is { } earlier && await FindRewritesAsync(session, state, earlier, cancellation) is { } rewrites)
+        {
+            var replayStart = new Position(earlier.Point, earlier.Gtids, earlier.LogOf)
+            {
+                FileCreated = earlier.FileCreated,
+            };
+            return (replayStart, rewrites);
+        }
+
+        var start = await CompleteAsync(session, state, snapshotPosition, cancellation);
+        if (_position is not null)
+        {
+            Missed.Report("the server's log does not continue at the offset");
+        }
+
+        return (start, []);
+    }
+
+    private IAsyncEnumerable<LogEvent> ReadLog(ServerState state, Position from, uint serverId, CancellationToken cancellation)
+    {
+        var gtids = from.Gtids is null ? null : GtidSet.Parse(from.Gtids, state.IsMariaDb);
+        return LogReader.ReadAsync(server, from.Point, gtids, serverId, cancellation);
+    }
 
     /// <summary>Adds what lets a later run recognize the position: its GTIDs, and the time of its file.</summary>
     private async Task<Position> CompleteAsync(Session session, ServerState state, Position place, CancellationToken cancellation)
     {
         place = await state.WithGtidsAsync(session, place, cancellation);
-        return place.FileCreated is null && place.LogOf == state.Identity
-            ? place with { FileCreated = await LogReader.FindCreatedAsync(server, place.Point.File, cancellation) }
-            : place;
+        if (place.FileCreated is not null || place.LogOf != state.Identity)
+        {
+            return place;
+        }
+
+        return place with { FileCreated = await LogReader.FindCreatedAsync(server, place.Point.File, cancellation) };
     }
 
     /// <remarks>After a reset, the server would skip the new transactions that have the GTIDs or the places of those that were read.</remarks>
@@ -156,18 +204,28 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
     {
         if (from.FileCreated is { } created && from.LogOf == state.Identity)
         {
-            var found = await LogReader.FindCreatedAsync(server, from.Point.File, cancellation);
-            if (found is null ? (await state.FindEndAsync(session, cancellation)).Point.IsBefore(from.Point) : found != created)
+            var actualCreated = await LogReader.FindCreatedAsync(server, from.Point.File, cancellation);
+            var wasReset = actualCreated != created;
+            if (actualCreated is null)
+            {
+                var end = await state.FindEndAsync(session, cancellation);
+                wasReset = end.Point.IsBefore(from.Point);
+            }
+
+            if (wasReset)
             {
                 return $"the server's log was reset after {from.Point} was read";
             }
 
             // The file is gone. No change is lost if the purged GTIDs are exactly the GTIDs of the offset.
-            if (found is null && from.Gtids is not null && await state.FindPurgedGtidsAsync(session, cancellation) is var purged
-                && (purged.Length == 0 || purged != GtidSet.Parse(from.Gtids, state.IsMariaDb).ToString()))
+            if (actualCreated is null && from.Gtids is not null)
             {
-                return $"the server cannot send its log from the offset, because the log was reset or purged after {from.Point} was read. "
-                    + $"It begins behind the GTIDs '{purged}', and the offset has '{from.Gtids}'";
+                var purged = await state.FindPurgedGtidsAsync(session, cancellation);
+                if (purged.Length == 0 || purged != GtidSet.Parse(from.Gtids, state.IsMariaDb).ToString())
+                {
+                    return $"the server cannot send its log from the offset, because the log was reset or purged after {from.Point} was read. "
+                        + $"It begins behind the GTIDs '{purged}', and the offset has '{from.Gtids}'";
+                }
             }
         }
 
@@ -179,10 +237,16 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
     {
         try
         {
-            return await FindGapAsync(session, state, from, cancellation) is not null
-                ? null
-                : await ReadLog(state, from, 0, cancellation).Where(logged => logged.IsStatement).Select(Statement.Read)
-                    .Where(statement => statement.RewritesRows).ToListAsync(cancellation);
+            if (await FindGapAsync(session, state, from, cancellation) is not null)
+            {
+                return null;
+            }
+
+            return await ReadLog(state, from, serverId: 0, cancellation)
+                .Where(logEvent => logEvent.IsStatement)
+                .Select(Statement.Read)
+                .Where(statement => statement.RewritesRows)
+                .ToListAsync(cancellation);
         }
         catch (ServerException e) when (e.IsLogMissing)
         {
@@ -193,13 +257,20 @@ internal sealed class ChangeSource(Server server, MySqlSettings settings, ISourc
     private void ReportNotes(ServerState state, List<TableName> tables)
     {
         var unused = settings.FindUnused([.. tables.Select(table => (table.Database, table.Name))]);
-        context.ReportStatus(
-            "tables", unused.Count == 0 ? null : $"At the start, no table that the user may read matched {string.Join(", ", unused)}.");
-        context.ReportStatus(
-            "columns",
-            state.LogsColumns || !HasChanges
-                ? null
-                : "The server's log does not name columns, so the connector fails if a table is changed while it is stopped or far behind. "
-                    + $"{TableHistory.Advice}.");
+        string? tablesWarning = null;
+        if (unused.Count > 0)
+        {
+            tablesWarning = $"At the start, no table that the user may read matched {string.Join(", ", unused)}.";
+        }
+
+        string? columnsWarning = null;
+        if (!state.LogsColumns && HasChanges)
+        {
+            columnsWarning = "The server's log does not name columns, so the connector fails if a table is changed while it is stopped or far behind. "
+                + $"{TableHistory.Advice}.";
+        }
+
+        context.ReportStatus("tables", tablesWarning);
+        context.ReportStatus("columns", columnsWarning);
     }
 }
