@@ -30,11 +30,14 @@ internal sealed class ChangeStream(
 
     public async IAsyncEnumerable<SourceRecord> ReadAsync(IAsyncEnumerable<LogEvent> events, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        await foreach (var logged in Ticks.AddAsync(events, () => added.Snapshot.Tick, cancellation))
+        await foreach (var logEvent in Ticks.AddAsync(events, () => added.Snapshot.Tick, cancellation))
         {
-            await foreach (var record in logged is null ? AsyncEnumerable.Empty<SourceRecord>() : ReadEventAsync(logged, cancellation))
+            if (logEvent is not null)
             {
-                yield return record;
+                await foreach (var record in ReadEventAsync(logEvent, cancellation))
+                {
+                    yield return record;
+                }
             }
 
             if (_open is null && added.Snapshot.IsDue)
@@ -47,37 +50,41 @@ internal sealed class ChangeStream(
         }
     }
 
-    private async IAsyncEnumerable<SourceRecord> ReadEventAsync(LogEvent logged, [EnumeratorCancellation] CancellationToken cancellation)
+    private async IAsyncEnumerable<SourceRecord> ReadEventAsync(LogEvent logEvent, [EnumeratorCancellation] CancellationToken cancellation)
     {
         HasEvents = true;
-        var isEnd = logged.Type is EventType.Xid or EventType.XaPrepare;
-        if (logged.IsStatement)
+        var endsTransaction = logEvent.Type is EventType.Xid or EventType.XaPrepare;
+        if (logEvent.IsStatement)
         {
-            var statement = Statement.Read(logged);
-            await foreach (var record in ReadStatementAsync(logged, statement, cancellation))
+            var statement = Statement.Read(logEvent);
+            await foreach (var record in ReadStatementAsync(logEvent, statement, cancellation))
             {
                 yield return record;
             }
 
-            isEnd = statement.Kind is StatementKind.Commit or StatementKind.Rollback or StatementKind.CommitXa or StatementKind.RollbackXa
+            endsTransaction = statement.Kind is StatementKind.Commit or StatementKind.Rollback or StatementKind.CommitXa or StatementKind.RollbackXa
                 || !_open!.HasBegun;
         }
-        else if (RowsEvent.OperationOf(logged.Type) is not null)
+        else if (RowsEvent.OperationOf(logEvent.Type) is not null)
         {
-            await foreach (var record in ReadRowsAsync(new RowsEvent(logged), cancellation))
+            await foreach (var record in ReadRowsAsync(new RowsEvent(logEvent), cancellation))
             {
                 yield return record;
             }
         }
         else
         {
-            await TrackAsync(logged, cancellation);
+            await TrackAsync(logEvent, cancellation);
         }
 
-        if (isEnd)
+        if (endsTransaction)
         {
-            _gtids = _open?.Gtid is { } gtid ? _gtids?.With(gtid) : _gtids;
-            var next = new Position(logged.End, _gtids?.ToString(), state.Identity) { Time = logged.Time, FileCreated = _fileCreated };
+            if (_open?.Gtid is { } gtid)
+            {
+                _gtids = _gtids?.With(gtid);
+            }
+
+            var next = new Position(logEvent.End, _gtids?.ToString(), state.Identity) { Time = logEvent.Time, FileCreated = _fileCreated };
             if (settings.HasTransactions && _open?.Records.End(next.ToOffset()) is { } end)
             {
                 yield return end;
@@ -90,7 +97,7 @@ internal sealed class ChangeStream(
 
         if (_open is null)
         {
-            added.Watermarks.Advance(logged.End, Position, isEnd);
+            added.Watermarks.Advance(logEvent.End, Position, endsTransaction);
         }
     }
 
@@ -103,24 +110,12 @@ internal sealed class ChangeStream(
                 break;
             case EventType.TableMap:
                 var map = new ByteReader(logEvent.Body);
-                var (id, _) = (map.Little(6), map.Take(2));
+                var id = map.Little(6);
+                _ = map.Take(2); // Flags.
                 _tables[id] = await history.FindAsync(map, logEvent.End, cancellation);
                 break;
             case EventType.FormatDescription:
-                // After a reset, MariaDB continues with the new log, and skips the unsent rest of the old log.
-                if (_fileStart is { } previous && !previous.IsBefore(logEvent.End with { Position = 0 }))
-                {
-                    throw new MissedChangesException($"the server's log was reset after {Position.Point} was read");
-                }
-
-                _fileStart = logEvent.End with { Position = 0 };
-                _fileCreated = logEvent.Time;
-                if (_open is null && logEvent.End.File != Position.Point.File)
-                {
-                    // Follow the files while nothing is written, so that the server may remove the old ones.
-                    _rest = Position = Position with { Point = logEvent.End, LogOf = state.Identity, FileCreated = _fileCreated };
-                }
-
+                BeginLogFile(logEvent);
                 break;
             case EventType.Incident:
                 throw new MissedChangesException($"the server has noted before {logEvent.End} that its log lacks changes");
@@ -131,19 +126,39 @@ internal sealed class ChangeStream(
         }
     }
 
+    private void BeginLogFile(LogEvent logEvent)
+    {
+        // After a reset, MariaDB continues with the new log, and skips the unsent rest of the old log.
+        var fileStart = logEvent.End with { Position = 0 };
+        if (_fileStart is { } previous && !previous.IsBefore(fileStart))
+        {
+            throw new MissedChangesException($"the server's log was reset after {Position.Point} was read");
+        }
+
+        _fileStart = fileStart;
+        _fileCreated = logEvent.Time;
+        if (_open is null && logEvent.End.File != Position.Point.File)
+        {
+            // Follow the files while nothing is written, so that the server may remove the old ones.
+            Position = Position with { Point = logEvent.End, LogOf = state.Identity, FileCreated = _fileCreated };
+            _rest = Position;
+        }
+    }
+
     private LoggedTransaction Open(LogEvent first)
     {
         _rest = null;
         _tables.Clear();
-        return _open = new LoggedTransaction(first, _resume, settings, envelope);
+        _open = new LoggedTransaction(first, _resume, settings, envelope);
+        return _open;
     }
 
     private async IAsyncEnumerable<SourceRecord> ReadStatementAsync(
         LogEvent logEvent, Statement statement, [EnumeratorCancellation] CancellationToken cancellation)
     {
         // An offset that Debezium has stored may point past the transaction's GTID event.
-        var open = _open ?? Open(logEvent);
-        open.Track(statement, logEvent.End);
+        var transaction = _open ?? Open(logEvent);
+        transaction.Track(statement, logEvent.End);
         if (statement.Kind is StatementKind.Definition or StatementKind.Other)
         {
             programs.Invalidate();
@@ -164,23 +179,37 @@ internal sealed class ChangeStream(
             await CheckLoggedStatementAsync(statement, logEvent.End, cancellation);
         }
 
-        switch (statement.Kind)
+        if (FindTruncatedTable(statement) is { } name)
         {
-            case StatementKind.Truncate when !settings.Skips("t") && state.NameOf(statement.Tables[0]) is var name && settings.Has(name):
-                var emptied = await history.CaptureAsync(name, cancellation);
-                open.Count(name);
-                added.Snapshot.Apply(emptied, null, null);
-                foreach (var record in Deliver(open.Records.Truncate(emptied, SourceOf(logEvent, emptied, 0), Position.ToOffset())))
-                {
-                    yield return record;
-                }
-
-                break;
-            case var kind when (kind == StatementKind.Truncate || statement.RewritesRows)
-                && history.Names.Where(statement.Touches).ToList() is [_, ..] tables:
-                warnings.WarnOfChangesWithoutRecords(tables, logEvent.End);
-                break;
+            var table = await history.CaptureAsync(name, cancellation);
+            transaction.Count(name);
+            added.Snapshot.Apply(table, null, null);
+            var records = transaction.Records.Truncate(table, SourceOf(logEvent, table, 0), Position.ToOffset());
+            foreach (var record in Deliver(records))
+            {
+                yield return record;
+            }
         }
+        else if (statement.Kind == StatementKind.Truncate || statement.RewritesRows)
+        {
+            var tables = history.Names.Where(statement.Touches).ToList();
+            if (tables.Count > 0)
+            {
+                warnings.WarnOfChangesWithoutRecords(tables, logEvent.End);
+            }
+        }
+    }
+
+    /// <returns>Null unless the statement truncates a captured table and truncations become records.</returns>
+    private TableName? FindTruncatedTable(Statement statement)
+    {
+        if (statement.Kind != StatementKind.Truncate || settings.Skips("t"))
+        {
+            return null;
+        }
+
+        var name = state.NameOf(statement.Tables[0]);
+        return settings.Has(name) ? name : null;
     }
 
     private async Task CheckLoggedStatementAsync(Statement statement, BinlogPosition end, CancellationToken cancellation)
@@ -200,7 +229,7 @@ internal sealed class ChangeStream(
 
     private async IAsyncEnumerable<SourceRecord> ReadRowsAsync(RowsEvent rows, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        if (_open is not { } open || !_tables.TryGetValue(rows.TableId, out var table))
+        if (_open is not { } transaction || !_tables.TryGetValue(rows.TableId, out var table))
         {
             throw new MissedChangesException($"the offset is in the middle of a transaction: the rows before {rows.Event.End} have no table");
         }
@@ -215,26 +244,29 @@ internal sealed class ChangeStream(
         {
             var values = await table.ReadAsync(reader, cancellation);
             var after = rows.Operation == "u" ? await table.ReadAsync(reader, cancellation) : values;
-            open.Count(table.Name);
+            transaction.Count(table.Name);
             if (settings.Skips(rows.Operation))
             {
                 continue;
             }
 
-            if (!open.IsRepeated)
+            if (!transaction.IsRepeated)
             {
-                added.Snapshot.Apply(table.Captured, rows.Operation == "c" ? null : values, rows.Operation == "d" ? null : after);
+                var oldRow = rows.Operation == "c" ? null : values;
+                var newRow = rows.Operation == "d" ? null : after;
+                added.Snapshot.Apply(table.Captured, oldRow, newRow);
             }
 
-            added.Watermarks.TrackChange(table.Captured, after, open.IsMariaDbXaCommit);
+            added.Watermarks.TrackChange(table.Captured, after, transaction.IsMariaDbXaCommit);
             var source = SourceOf(rows.Event, table.Captured, row);
             var offset = Position.ToOffset();
-            foreach (var record in Deliver(rows.Operation switch
+            var records = rows.Operation switch
             {
-                "c" => open.Records.Insert(table.Captured, values, source, offset),
-                "u" => open.Records.Update(table.Captured, values, values, after, source, offset),
-                _ => open.Records.Delete(table.Captured, values, source, offset),
-            }))
+                "c" => transaction.Records.Insert(table.Captured, values, source, offset),
+                "u" => transaction.Records.Update(table.Captured, values, values, after, source, offset),
+                _ => transaction.Records.Delete(table.Captured, values, source, offset),
+            };
+            foreach (var record in Deliver(records))
             {
                 yield return record;
             }
@@ -260,7 +292,11 @@ internal sealed class ChangeStream(
         Position = next;
     }
 
-    private Struct SourceOf(LogEvent logEvent, CapturedTable table, int row) =>
-        new Origin("false", logEvent.End with { Position = logEvent.Start }, _open!.TimeUs, logEvent.ServerId, _open.Gtid, row, _open.Thread)
-            .ToSource(envelope, settings, table);
+    private Struct SourceOf(LogEvent logEvent, CapturedTable table, int row)
+    {
+        var start = logEvent.End with { Position = logEvent.Start };
+        var origin = new Origin(
+            Snapshot: "false", start, _open!.TimeUs, logEvent.ServerId, _open.Gtid, row, _open.Thread);
+        return origin.ToSource(envelope, settings, table);
+    }
 }

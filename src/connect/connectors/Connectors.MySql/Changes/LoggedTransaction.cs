@@ -5,6 +5,10 @@ namespace Milena.Connectors.MySql;
 /// <summary>The state of the transaction that is being read.</summary>
 internal sealed class LoggedTransaction
 {
+    private const int LogicalClockBytes = 17;
+    private const int CommitTimeBytes = 7;
+    private const long CommitTimeMask = (1L << 55) - 1;
+
     private readonly ImmutableDictionary<string, long> _known;
     private readonly Dictionary<string, long> _savepoints = new(StringComparer.OrdinalIgnoreCase);
     private long _count;
@@ -25,15 +29,26 @@ internal sealed class LoggedTransaction
         }
         else if (!first.IsStatement)
         {
-            // Flags 1, server 16, number 8, logical clock 17. Since MySQL 8, the time of the commit follows in 55 bits.
-            var (_, server, number) = (body.Byte(), new Guid(body.Take(16).Span, bigEndian: true), body.Little(8));
+            // Bytes  Field
+            //  1     flags
+            // 16     server UUID
+            //  8     transaction number
+            // 17     logical clock
+            //  7     commit time in the low 55 bits (since MySQL 8)
+            _ = body.Byte();
+            var server = new Guid(body.Take(16).Span, bigEndian: true);
+            var number = body.Little(8);
             Gtid = first.Type == EventType.Gtid ? $"{server}:{number}" : null;
-            TimeUs = body.Rest.Length >= 24 ? new ByteReader(body.Rest[17..]).Little(7) & ((1L << 55) - 1) : TimeUs;
+            if (body.Rest.Length >= LogicalClockBytes + CommitTimeBytes)
+            {
+                TimeUs = new ByteReader(body.Rest[LogicalClockBytes..]).Little(CommitTimeBytes) & CommitTimeMask;
+            }
         }
 
         Id = Gtid ?? $"file={first.End.File},pos={first.Start}";
         Records = new TransactionRecords(settings, envelope, Id, TimeUs);
-        Rows = _known = Id == resume.Transaction ? resume.Rows : [];
+        _known = Id == resume.Transaction ? resume.Rows : [];
+        Rows = _known;
     }
 
     public string Id { get; }
@@ -62,14 +77,19 @@ internal sealed class LoggedTransaction
     public void Count(TableName table)
     {
         var name = table.ToString();
-        var count = Seen[table] = Seen.GetValueOrDefault(table) + 1;
+        var count = Seen.GetValueOrDefault(table) + 1;
+        Seen[table] = count;
         _count++;
         IsRepeated = count <= _known.GetValueOrDefault(name);
-        Rows = IsRepeated ? Rows : Rows.SetItem(name, count);
+        if (!IsRepeated)
+        {
+            Rows = Rows.SetItem(name, count);
+        }
     }
 
     /// <exception cref="MissedChangesException">
-    /// The statement takes rows back. Servers log such rows if the transaction has also changed a table without transactions.
+    /// The statement rolls back logged rows. Servers log such rows if the transaction has also changed a
+    /// non-transactional table.
     /// </exception>
     public void Track(Statement statement, BinlogPosition end)
     {

@@ -41,19 +41,18 @@ internal sealed record Position(BinlogPosition Point, string? Gtids, string? Log
     {
         try
         {
-            if (Text(FileKey) is not { Length: > 0 } file || Text(PositionKey) is not { } position)
+            if (FindText(FileKey) is not { Length: > 0 } file || FindText(PositionKey) is not { } position)
             {
                 throw new ConnectException($"The offset needs {FileKey} and {PositionKey}.");
             }
 
-            return new Position(new BinlogPosition(file, uint.Parse(position, CultureInfo.InvariantCulture)), Text(GtidsKey), Text(LogOfKey))
+            return new Position(new BinlogPosition(file, uint.Parse(position, CultureInfo.InvariantCulture)), FindText(GtidsKey), FindText(LogOfKey))
             {
-                IsInSnapshot = Text(SnapshotKey)?.ToUpperInvariant() is "TRUE" or "INITIAL"
+                IsInSnapshot = FindText(SnapshotKey)?.ToUpperInvariant() is "TRUE" or "INITIAL"
                     && offset.GetValueOrDefault("snapshot_completed") is not true,
-                FileCreated = Text(CreatedKey) is { } created ? long.Parse(created, CultureInfo.InvariantCulture) : null,
-                Transaction = Text(TransactionKey),
-                Rows = (Text(RowsKey) ?? "").Split(',', StringSplitOptions.RemoveEmptyEntries).Select(text => text.Split('='))
-                    .ToImmutableDictionary(pair => Uri.UnescapeDataString(pair[0]), pair => long.Parse(pair[^1], CultureInfo.InvariantCulture)),
+                FileCreated = FindText(CreatedKey) is { } created ? long.Parse(created, CultureInfo.InvariantCulture) : null,
+                Transaction = FindText(TransactionKey),
+                Rows = ParseRowCounts(FindText(RowsKey) ?? ""),
             };
         }
         catch (Exception e) when (e is FormatException or OverflowException or ArgumentException)
@@ -61,27 +60,44 @@ internal sealed record Position(BinlogPosition Point, string? Gtids, string? Log
             throw new ConnectException($"The offset's {PositionKey}, {CreatedKey} or {RowsKey} is not valid: {e.Message}", e);
         }
 
-        string? Text(string key) => offset.GetValueOrDefault(key) is { } value ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
+        string? FindText(string key) => offset.GetValueOrDefault(key) is { } value ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
     }
 
     public IReadOnlyDictionary<string, object?> ToOffset()
     {
         var offset = new Dictionary<string, object?> { [FileKey] = Point.File, [PositionKey] = Point.Position };
-        Add("ts_sec", Time);
-        Add(GtidsKey, Gtids);
-        Add(LogOfKey, LogOf);
-        Add(CreatedKey, FileCreated);
-        Add(SnapshotKey, IsInSnapshot ? true : null);
-        Add(TransactionKey, Transaction);
-        Add(RowsKey, Transaction is null ? null : string.Join(',', Rows.Select(row => $"{Uri.EscapeDataString(row.Key)}={row.Value}")));
+        AddIfPresent("ts_sec", Time);
+        AddIfPresent(GtidsKey, Gtids);
+        AddIfPresent(LogOfKey, LogOf);
+        AddIfPresent(CreatedKey, FileCreated);
+        if (IsInSnapshot)
+        {
+            offset[SnapshotKey] = true;
+        }
+
+        if (Transaction is not null)
+        {
+            offset[TransactionKey] = Transaction;
+            offset[RowsKey] = string.Join(',', Rows.Select(row => $"{Uri.EscapeDataString(row.Key)}={row.Value}"));
+        }
+
         return offset;
 
-        void Add(string key, object? value)
+        void AddIfPresent(string key, object? value)
         {
             if (value is not null)
             {
                 offset[key] = value;
             }
         }
+    }
+
+    /// <summary>Parses <c>table=count,table=count</c>, in which the table names are URI-escaped.</summary>
+    private static ImmutableDictionary<string, long> ParseRowCounts(string text)
+    {
+        var pairs = text.Split(',', StringSplitOptions.RemoveEmptyEntries).Select(entry => entry.Split('='));
+        return pairs.ToImmutableDictionary(
+            pair => Uri.UnescapeDataString(pair[0]),
+            pair => long.Parse(pair[^1], CultureInfo.InvariantCulture));
     }
 }

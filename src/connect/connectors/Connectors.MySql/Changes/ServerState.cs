@@ -58,18 +58,29 @@ internal sealed class ServerState
         }
 
         var status = await FindStatusAsync(session, cancellation);
-        var only = status[2]?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [];
+        var included = status[2]?.Split(',', StringSplitOptions.RemoveEmptyEntries) ?? [];
         var ignored = status[3]?.Split(',') ?? [];
-        var left = tables.Select(table => table.Database).FirstOrDefault(name => only.Length > 0 ? !only.Contains(name) : ignored.Contains(name));
-        if (left is not null)
+        foreach (var database in tables.Select(table => table.Database))
         {
-            throw new ConnectException($"The server does not log the database {left}, because of binlog_do_db or binlog_ignore_db.");
+            var isLogged = included.Length > 0 ? included.Contains(database) : !ignored.Contains(database);
+            if (!isLogged)
+            {
+                throw new ConnectException(
+                    $"The server does not log the database {database}, because of binlog_do_db or binlog_ignore_db.");
+            }
         }
     }
 
     /// <summary>A table's name as events with rows have it. Where the server ignores case, a statement may spell it otherwise.</summary>
-    public TableName NameOf(TableName written) =>
-        Has("lower_case_table_names", "1") ? new(written.Database.ToLowerInvariant(), written.Name.ToLowerInvariant()) : written;
+    public TableName NameOf(TableName written)
+    {
+        if (!Has("lower_case_table_names", "1"))
+        {
+            return written;
+        }
+
+        return new TableName(written.Database.ToLowerInvariant(), written.Name.ToLowerInvariant());
+    }
 
     /// <summary>The end of the log.</summary>
     public async Task<Position> FindEndAsync(Session session, CancellationToken cancellation)
@@ -87,23 +98,30 @@ internal sealed class ServerState
         return new Position(PointOf(status["binlog_snapshot_file"], status["binlog_snapshot_position"]), null, Identity);
     }
 
-    /// <summary>Adds the GTIDs to a place in a file, which only MariaDB can do. It reads the file up to there.</summary>
-    public async Task<Position> WithGtidsAsync(Session session, Position position, CancellationToken cancellation) =>
-        IsMariaDb && position.Gtids is null
-            ? position with
-            {
-                Gtids = (await session.QueryAsync(
-                    $"SELECT BINLOG_GTID_POS({Session.Literal(position.Point.File)}, {position.Point.Position})", cancellation))[0][0]
-            }
-            : position;
+    /// <summary>Adds the GTIDs to a file position, which only MariaDB can do. It reads the file up to there.</summary>
+    public async Task<Position> WithGtidsAsync(Session session, Position position, CancellationToken cancellation)
+    {
+        if (!IsMariaDb || position.Gtids is not null)
+        {
+            return position;
+        }
+
+        var query = $"SELECT BINLOG_GTID_POS({Session.Literal(position.Point.File)}, {position.Point.Position})";
+        return position with { Gtids = await QueryScalarAsync(session, query, cancellation) };
+    }
 
     /// <summary>The transactions before the oldest file of the log.</summary>
     public async Task<string> FindPurgedGtidsAsync(Session session, CancellationToken cancellation)
     {
-        var query = IsMariaDb
-            ? $"SELECT BINLOG_GTID_POS({Session.Literal((await session.QueryAsync("SHOW BINARY LOGS", cancellation))[0][0]!)}, 4)"
-            : "SELECT @@global.gtid_purged";
-        return GtidSet.Parse((await session.QueryAsync(query, cancellation))[0][0] ?? "", IsMariaDb).ToString()!;
+        var query = "SELECT @@global.gtid_purged";
+        if (IsMariaDb)
+        {
+            var oldestFile = await QueryScalarAsync(session, "SHOW BINARY LOGS", cancellation);
+            query = $"SELECT BINLOG_GTID_POS({Session.Literal(oldestFile!)}, 4)";
+        }
+
+        var purged = await QueryScalarAsync(session, query, cancellation) ?? "";
+        return GtidSet.Parse(purged, IsMariaDb).ToString()!;
     }
 
     /// <returns>Why the log of this server does not continue at a position; null if nothing says so.</returns>
@@ -111,25 +129,52 @@ internal sealed class ServerState
     {
         if (position.Gtids is null)
         {
-            return position.LogOf is { } other && other != Identity
-                ? $"the offset is a place in the log of the server {other}, and this is {Identity}. Only GTIDs are valid on another server"
-                : null;
+            if (position.LogOf is { } other && other != Identity)
+            {
+                return $"the offset is a place in the log of the server {other}, and this is {Identity}. Only GTIDs are valid on another server";
+            }
+
+            return null;
         }
 
-        var executed = (await session.QueryAsync(IsMariaDb ? "SELECT @@gtid_binlog_pos" : "SELECT @@global.gtid_executed", cancellation))[0][0] ?? "";
-        return GtidSet.Parse(executed, IsMariaDb).Covers(GtidSet.Parse(position.Gtids, IsMariaDb))
-            ? null
-            : $"the server lacks transactions that were read already: it has {executed}, and the offset has {position.Gtids}";
+        var query = IsMariaDb ? "SELECT @@gtid_binlog_pos" : "SELECT @@global.gtid_executed";
+        var executed = await QueryScalarAsync(session, query, cancellation) ?? "";
+        if (GtidSet.Parse(executed, IsMariaDb).Covers(GtidSet.Parse(position.Gtids, IsMariaDb)))
+        {
+            return null;
+        }
+
+        return $"the server lacks transactions that were read already: it has {executed}, and the offset has {position.Gtids}";
+    }
+
+    private static async Task<string?> QueryScalarAsync(Session session, string query, CancellationToken cancellation)
+    {
+        var rows = await session.QueryAsync(query, cancellation);
+        return rows[0][0];
     }
 
     private static BinlogPosition PointOf(string? file, string? position) => new(file!, long.Parse(position!, CultureInfo.InvariantCulture));
 
     private bool Has(string name, string value) => _variables.GetValueOrDefault(name) == value;
 
-    private async Task<string?[]> FindStatusAsync(Session session, CancellationToken cancellation) =>
-        (await session.QueryAsync(!IsMariaDb && _version >= new Version(8, 2) ? "SHOW BINARY LOG STATUS" : "SHOW MASTER STATUS", cancellation))[0];
+    /// <returns>The columns File, Position, Binlog_Do_DB, Binlog_Ignore_DB and, on MySQL, Executed_Gtid_Set.</returns>
+    private async Task<string?[]> FindStatusAsync(Session session, CancellationToken cancellation)
+    {
+        var query = !IsMariaDb && _version >= new Version(8, 2) ? "SHOW BINARY LOG STATUS" : "SHOW MASTER STATUS";
+        var rows = await session.QueryAsync(query, cancellation);
+        return rows[0];
+    }
 
-    private async Task<bool> IsReplicaAsync(Session session, CancellationToken cancellation) => IsMariaDb
-        ? await session.QueryAsync("SHOW GLOBAL STATUS LIKE 'Slaves_running'", cancellation) is [[_, not "0"]]
-        : (await session.QueryAsync(_version >= new Version(8, 0, 22) ? "SHOW REPLICA STATUS" : "SHOW SLAVE STATUS", cancellation)).Count > 0;
+    private async Task<bool> IsReplicaAsync(Session session, CancellationToken cancellation)
+    {
+        if (IsMariaDb)
+        {
+            var status = await session.QueryAsync("SHOW GLOBAL STATUS LIKE 'Slaves_running'", cancellation);
+            return status is [[_, not "0"]];
+        }
+
+        var query = _version >= new Version(8, 0, 22) ? "SHOW REPLICA STATUS" : "SHOW SLAVE STATUS";
+        var channels = await session.QueryAsync(query, cancellation);
+        return channels.Count > 0;
+    }
 }

@@ -2,8 +2,8 @@ using System.Runtime.CompilerServices;
 
 namespace Milena.Connectors.MySql;
 
-/// <summary>Reads the existing rows as of one place in the log.</summary>
-/// <param name="session">For the snapshot alone.</param>
+/// <summary>Reads the existing rows as of one binlog position.</summary>
+/// <param name="session">A session that only the snapshot uses.</param>
 internal sealed class Snapshot(
     Server server, Session session, ServerState state, MySqlSettings settings, Envelope envelope, ISourceTaskContext context, ColumnTypes types)
 {
@@ -25,33 +25,29 @@ internal sealed class Snapshot(
         await TableRows.PrepareAsync(session, state, cancellation);
         if (!hasChanges)
         {
-            // The end is taken first, so that a later run with changes repeats some rather than skipping them.
-            var end = state.HasLog
-                ? await state.FindEndAsync(session, cancellation)
-                : new Position(new BinlogPosition("none", 0), null, state.Identity);
-            await session.QueryAsync(TableRows.Begin, cancellation);
-            return state.HasLog && state.IsMariaDb ? await state.FindSnapshotAsync(session, cancellation) : end;
+            return await BeginWithoutLocksAsync(cancellation);
         }
 
         if (state.IsMariaDb)
         {
-            var place = await BeginWithoutXaAsync(cancellation);
-            _scanned = place.Point;
-            return place;
+            var snapshotPosition = await BeginWithoutXaAsync(cancellation);
+            _scanned = snapshotPosition.Point;
+            return snapshotPosition;
         }
 
-        // MySQL does not tell the place of a snapshot, so writers must wait while both are taken. The lock ends with its connection.
-        await using var guard = await server.OpenAsync(cancellation);
+        // MySQL does not report a snapshot's binlog position, so writers must wait while both are taken. The lock ends
+        // with its connection.
+        await using var lockSession = await server.OpenAsync(cancellation);
         if (settings.Locks)
         {
-            await LockAsync(guard, cancellation);
+            await LockAsync(lockSession, cancellation);
         }
         else if (!state.HasGtids)
         {
             throw new ConnectException($"{MySqlConfig.Locking}=none needs gtid_mode=ON: a transaction is in the log before a snapshot sees it.");
         }
 
-        var position = await state.FindEndAsync(guard, cancellation);
+        var position = await state.FindEndAsync(lockSession, cancellation);
         await session.QueryAsync(TableRows.Begin, cancellation);
         _scanned = position.Point;
         return position;
@@ -66,15 +62,31 @@ internal sealed class Snapshot(
     public async IAsyncEnumerable<SourceRecord> ReadAsync(
         List<TableName> tables, BinlogPosition at, Position next, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var within = (next with { IsInSnapshot = true }).ToOffset();
+        var snapshotOffset = (next with { IsInSnapshot = true }).ToOffset();
         await foreach (var row in SnapshotRow.MarkAsync(ReadRowsAsync(tables, cancellation), cancellation))
         {
-            yield return envelope.Change(
-                row.Table, "r", row.Table.KeyOf(row.Values), null, row.Table.RowOf(row.Values),
-                new Origin(row.Mark, at, Envelope.NowUs).ToSource(envelope, settings, row.Table), row.IsLast ? next.ToOffset() : within);
+            var key = row.Table.KeyOf(row.Values);
+            var after = row.Table.RowOf(row.Values);
+            var source = new Origin(row.Mark, at, Envelope.NowUs).ToSource(envelope, settings, row.Table);
+            var offset = row.IsLast ? next.ToOffset() : snapshotOffset;
+            yield return envelope.Change(row.Table, "r", key, null, after, source, offset);
         }
 
         context.ReportStatus(Subject, null);
+    }
+
+    private async Task<Position> BeginWithoutLocksAsync(CancellationToken cancellation)
+    {
+        if (!state.HasLog)
+        {
+            await session.QueryAsync(TableRows.Begin, cancellation);
+            return new Position(new BinlogPosition("none", 0), null, state.Identity);
+        }
+
+        // The end is taken first, so that a later run with changes repeats some rather than skipping them.
+        var end = await state.FindEndAsync(session, cancellation);
+        await session.QueryAsync(TableRows.Begin, cancellation);
+        return state.IsMariaDb ? await state.FindSnapshotAsync(session, cancellation) : end;
     }
 
     /// <summary>
@@ -90,15 +102,15 @@ internal sealed class Snapshot(
         }
 
         await session.QueryAsync(TableRows.Begin, cancellation);
-        var place = await state.FindSnapshotAsync(session, cancellation);
+        var snapshotPosition = await state.FindSnapshotAsync(session, cancellation);
         var commits = new List<(BinlogPosition End, Statement Statement)>();
-        await LogReader.ScanAsync(server, before.Point, place.Point, StatementKind.CommitXa, commits, cancellation);
+        await LogReader.ScanAsync(server, before.Point, snapshotPosition.Point, StatementKind.CommitXa, commits, cancellation);
         if (commits.Count != 0)
         {
             throw new RetriableException("The snapshot begins again, because an XA transaction has just committed.");
         }
 
-        return place;
+        return snapshotPosition;
     }
 
     /// <summary>
@@ -124,18 +136,18 @@ internal sealed class Snapshot(
         }
     }
 
-    private async Task LockAsync(Session guard, CancellationToken cancellation)
+    private async Task LockAsync(Session lockSession, CancellationToken cancellation)
     {
         var tables = await _catalog.ListAsync(cancellation);
-        await guard.QueryAsync($"SET lock_wait_timeout = {settings.LockSeconds}", cancellation);
+        await lockSession.QueryAsync($"SET lock_wait_timeout = {settings.LockSeconds}", cancellation);
         try
         {
-            await guard.QueryAsync("FLUSH TABLES WITH READ LOCK", cancellation);
+            await lockSession.QueryAsync("FLUSH TABLES WITH READ LOCK", cancellation);
         }
         catch (ServerException e) when (e.Code is ServerException.RightMissing or ServerException.AccessDenied && tables.Count > 0)
         {
             // Managed servers do not allow the global lock, so lock the tables.
-            await guard.QueryAsync($"LOCK TABLES {string.Join(", ", tables.Select(table => $"{table.Quoted} READ"))}", cancellation);
+            await lockSession.QueryAsync($"LOCK TABLES {string.Join(", ", tables.Select(table => $"{table.Quoted} READ"))}", cancellation);
         }
     }
 

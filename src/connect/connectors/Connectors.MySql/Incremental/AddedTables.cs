@@ -47,8 +47,13 @@ internal sealed class AddedTables : IAsyncDisposable
     {
         Watermarks.OnDefinition(definition);
         var names = definition.Tables.Select(_state.NameOf).Where(_settings.Has).ToList();
-        if (!_settings.HasIncrementalSnapshots || !(definition.Creates || definition.Renames || definition.Drops)
-            || (names.Count == 0 && !known.Any(definition.Touches)))
+        var changesTableList = definition.Creates || definition.Renames || definition.Drops;
+        if (!_settings.HasIncrementalSnapshots || !changesTableList)
+        {
+            return false;
+        }
+
+        if (names.Count == 0 && !known.Any(definition.Touches))
         {
             return false;
         }
@@ -59,12 +64,12 @@ internal sealed class AddedTables : IAsyncDisposable
         var before = _progress.Current;
         foreach (var name in names)
         {
+            var mayHaveExisted = definition.MayFindTable && known.Contains(name);
             if (definition.Renames)
             {
                 _progress.Forget(await _chunks.DescribeAsync(_catalog, name, cancellation));
             }
-            else if (definition.Creates && !(definition.MayFindTable && known.Contains(name))
-                && !Rewrites.Any(statement => statement.Touches(name)))
+            else if (definition.Creates && !mayHaveExisted && !Rewrites.Any(statement => statement.Touches(name)))
             {
                 // All its rows will be in the log. The wait makes sure that the next listing has the table.
                 await _catalog.WaitForAsync(name, cancellation);

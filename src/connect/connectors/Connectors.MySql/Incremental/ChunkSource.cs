@@ -54,17 +54,20 @@ internal sealed class ChunkSource(
         foreach (var name in await catalog.ListAsync(cancellation))
         {
             var isPending = progress.Current?.Has(Named(name)) == false && settings.HasRows(name.Database, name.Name);
-            tables.Add(isPending ? await DescribeAsync(catalog, name, cancellation) : Named(name));
+            var table = isPending ? await DescribeAsync(catalog, name, cancellation) : Named(name);
+            tables.Add(table);
         }
 
-        return (tables, (await state.FindEndAsync(session, cancellation)).Point);
+        var end = await state.FindEndAsync(session, cancellation);
+        return (tables, end.Point);
     }
 
     public async Task<ListedTable> DescribeAsync(TableCatalog catalog, TableName name, CancellationToken cancellation)
     {
         try
         {
-            _keyOrders[name] = await catalog.DescribeAsync(name, cancellation) is { } table ? OrderOf(name, table)?.ToString() : UnknownKey;
+            var table = await catalog.DescribeAsync(name, cancellation);
+            _keyOrders[name] = table is null ? UnknownKey : OrderOf(name, table)?.ToString();
         }
         catch (ServerException e) when (e.Code == ServerException.LockTimeout)
         {

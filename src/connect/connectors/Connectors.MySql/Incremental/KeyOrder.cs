@@ -11,7 +11,8 @@ internal sealed class KeyOrder
     public static KeyOrder? Of(TableDefinition table)
     {
         var columns = table.Key.Select(index => table.Columns[index]).ToList();
-        return columns.Count > 0 && table.IsKeyOrdered && columns.TrueForAll(CanPage) ? new KeyOrder(columns) : null;
+        var canPage = columns.Count > 0 && table.IsKeyOrdered && columns.TrueForAll(CanPage);
+        return canPage ? new KeyOrder(columns) : null;
     }
 
     /// <exception cref="ConnectException">A user has changed the key in the offset.</exception>
@@ -24,16 +25,39 @@ internal sealed class KeyOrder
 
         var after = query.After is null ? "TRUE" : Compare(query.After, 0, ">", ">");
         var upTo = query.UpTo is null ? "TRUE" : Compare(query.UpTo, 0, "<", "<=");
-        var order = _columns.Select(column => Session.Quote(column.Name) + (query.IsDescending ? " DESC" : ""));
+        var direction = query.IsDescending ? " DESC" : "";
+        var order = _columns.Select(column => Session.Quote(column.Name) + direction);
         return $"WHERE {after} AND {upTo} ORDER BY {string.Join(", ", order)} LIMIT {query.MaxRows}";
     }
 
     /// <returns>Null if the values do not fit the key, because the table was altered since.</returns>
-    public string? ConditionOf(string?[] key) => Fits(key) ? string.Join(" AND ", _columns.Select((_, index) => Term(key, index, "="))) : null;
+    public string? ConditionOf(string?[] key)
+    {
+        if (!Fits(key))
+        {
+            return null;
+        }
 
-    /// <summary>Whether a value may stand for other bytes: servers store bytes that are no letters, and those are read as substitutes.</summary>
-    public bool MayBeLossy(string?[]? key) => key is not null && _columns.Zip(key).Any(
-        part => part.Second?.Contains(part.First.CharacterSet == "ascii" ? '?' : '\uFFFD', StringComparison.Ordinal) == true);
+        return string.Join(" AND ", _columns.Select((_, index) => Term(key, index, "=")));
+    }
+
+    /// <summary>
+    /// Whether a value may stand for other bytes: servers store bytes that are invalid in the character set, and those
+    /// are read as replacement characters.
+    /// </summary>
+    public bool MayBeLossy(string?[]? key)
+    {
+        foreach (var (column, value) in _columns.Zip(key ?? []))
+        {
+            var replacement = column.CharacterSet == "ascii" ? '?' : '\uFFFD';
+            if (value is not null && value.Contains(replacement, StringComparison.Ordinal))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     /// <inheritdoc cref="ListedTable.KeyOrder"/>
     public override string ToString() =>
@@ -41,7 +65,7 @@ internal sealed class KeyOrder
 
     private static bool CanPage(Column column) => column.Kind switch
     {
-        // Other character sets have letters that come back as other bytes from Unicode.
+        // Other character sets have characters that do not survive a round trip through Unicode.
         ColumnKind.Text => column.CharacterSet is ['u', 't', 'f', ..] or "ucs2" or "latin1" or "ascii",
         ColumnKind.Year => column.Length != 2,
         <= ColumnKind.BigInt or ColumnKind.Decimal or (>= ColumnKind.Date and <= ColumnKind.Timestamp) => true,
@@ -49,19 +73,41 @@ internal sealed class KeyOrder
     };
 
     /// <summary>Compares column by column, because the servers use no index range for a row comparison.</summary>
-    private string Compare(string?[] key, int index, string strict, string last) => index == _columns.Count - 1
-        ? Term(key, index, last)
-        : $"({Term(key, index, strict)} OR ({Term(key, index, "=")} AND {Compare(key, index + 1, strict, last)}))";
+    private string Compare(string?[] key, int index, string strictOperator, string lastOperator)
+    {
+        if (index == _columns.Count - 1)
+        {
+            return Term(key, index, lastOperator);
+        }
+
+        var laterColumns = Compare(key, index + 1, strictOperator, lastOperator);
+        return $"({Term(key, index, strictOperator)} OR ({Term(key, index, "=")} AND {laterColumns}))";
+    }
 
     private string Term(string?[] key, int index, string comparison) =>
         $"{Session.Quote(_columns[index].Name)} {comparison} {LiteralOf(_columns[index], key[index])}";
 
     private bool Fits(string?[] key) => key.Length == _columns.Count && _columns.Zip(key, LiteralOf).All(literal => literal is not null);
 
-    private static string? LiteralOf(Column column, string? value) => value is null ? null : column.Kind switch
+    private static string? LiteralOf(Column column, string? value)
     {
-        <= ColumnKind.Year => value.TrimStart('-') is [_, ..] digits && digits.All(digit => char.IsAsciiDigit(digit) || digit == '.') ? value : null,
-        ColumnKind.Binary => value.All(char.IsAsciiHexDigit) ? $"x'{value}'" : null,
-        _ => Session.Literal(value),
-    };
+        if (value is null)
+        {
+            return null;
+        }
+
+        if (column.Kind <= ColumnKind.Year)
+        {
+            var digits = value.TrimStart('-');
+            var isNumber = digits.Length > 0 && digits.All(digit => char.IsAsciiDigit(digit) || digit == '.');
+            return isNumber ? value : null;
+        }
+
+        if (column.Kind == ColumnKind.Binary)
+        {
+            return value.All(char.IsAsciiHexDigit) ? $"x'{value}'" : null;
+        }
+
+        return Session.Literal(value);
+    }
 }

@@ -23,24 +23,38 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
     public void Advance(BinlogPosition sent, Position position, bool isCommit)
     {
         Position = position;
-        _committed = isCommit ? sent : _committed;
+        if (isCommit)
+        {
+            _committed = sent;
+        }
+
         lock (_lock)
         {
-            _sent = _sent is { } earlier && sent.IsBefore(earlier) ? earlier : sent;
+            if (_sent is not { } earlier || !sent.IsBefore(earlier))
+            {
+                _sent = sent;
+            }
         }
     }
 
     /// <param name="isXa">MariaDB's snapshots have their place in the log, but the commits of XA transactions do not keep to it.</param>
     public void TrackChange(CapturedTable table, string?[] values, bool isXa)
     {
-        if (state.IsMariaDb ? isXa : Position.Gtids is null)
+        var needsRowLock = state.IsMariaDb ? isXa : Position.Gtids is null;
+        if (needsRowLock)
         {
             _lastKeys[new TableName(table.SchemaName, table.Name)] = table.KeyValuesOf(values);
         }
     }
 
-    /// <summary>A definition waits for all transactions on its table, and may change the key.</summary>
-    public void OnDefinition(Statement statement) => _lastKeys.Keys.Where(statement.Touches).ToList().ForEach(name => _lastKeys.Remove(name));
+    /// <summary>A DDL statement waits for all transactions on its table, and may change the key.</summary>
+    public void OnDefinition(Statement statement)
+    {
+        foreach (var name in _lastKeys.Keys.Where(statement.Touches).ToList())
+        {
+            _lastKeys.Remove(name);
+        }
+    }
 
     public bool HasReached(BinlogPosition point)
     {
@@ -60,13 +74,19 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
     }
 
     /// <summary>Starts a transaction that sees all changes of a table that were delivered.</summary>
-    /// <exception cref="SnapshotDelayedException">It would not.</exception>
+    /// <exception cref="SnapshotDelayedException">Queries do not see all delivered changes yet.</exception>
     public async Task BeginAsync(Session session, TableName table, CancellationToken cancellation)
     {
         await WaitForLastChangeAsync(session, table, cancellation);
         var isVisible = state.IsMariaDb || await state.FindGapAsync(session, Position with { LogOf = null }, cancellation) is null;
         await session.QueryAsync(TableRows.Begin, cancellation);
-        if (!isVisible || (state.IsMariaDb && _committed is { } end && (await state.FindSnapshotAsync(session, cancellation)).Point.IsBefore(end)))
+        if (state.IsMariaDb && _committed is { } end)
+        {
+            var snapshot = await state.FindSnapshotAsync(session, cancellation);
+            isVisible = !snapshot.Point.IsBefore(end);
+        }
+
+        if (!isVisible)
         {
             throw new SnapshotDelayedException("the server has sent a transaction that queries do not see yet");
         }
@@ -75,9 +95,13 @@ internal sealed class Watermarks(ServerState state, MySqlSettings settings, Posi
     /// <summary>Locks one row for one statement. It holds no other lock meanwhile, so it cannot cause a deadlock.</summary>
     private async Task WaitForLastChangeAsync(Session session, TableName name, CancellationToken cancellation)
     {
-        if (_lastKeys.TryGetValue(name, out var last)
-            && await new TableCatalog(session, settings, state.IsMariaDb).DescribeAsync(name, cancellation) is { } table
-            && KeyOrder.Of(table) is { } order && order.ConditionOf(last) is { } condition)
+        if (!_lastKeys.TryGetValue(name, out var lastKey))
+        {
+            return;
+        }
+
+        var table = await new TableCatalog(session, settings, state.IsMariaDb).DescribeAsync(name, cancellation);
+        if (table is not null && KeyOrder.Of(table)?.ConditionOf(lastKey) is { } condition)
         {
             await session.QueryAsync($"SELECT 1 FROM {name.Quoted} WHERE {condition} LOCK IN SHARE MODE", cancellation);
         }

@@ -9,7 +9,31 @@ internal static class BinaryJson
     /// <summary>The server's own limit.</summary>
     private const int MaxDepth = 100;
 
-    private const byte Literal = 4, Int16 = 5, UInt16 = 6, Int32 = 7, UInt32 = 8, Int64 = 9, UInt64 = 10, Double = 11, String = 12, Opaque = 15;
+    // The types of JSON values.
+    private const byte SmallObject = 0;
+    private const byte LargeObject = 1;
+    private const byte SmallArray = 2;
+    private const byte LargeArray = 3;
+    private const byte Literal = 4;
+    private const byte Int16 = 5;
+    private const byte UInt16 = 6;
+    private const byte Int32 = 7;
+    private const byte UInt32 = 8;
+    private const byte Int64 = 9;
+    private const byte UInt64 = 10;
+    private const byte Double = 11;
+    private const byte String = 12;
+    private const byte Opaque = 15;
+
+    // The SQL types of opaque values.
+    private const byte SqlTimestamp = 7;
+    private const byte SqlDate = 10;
+    private const byte SqlTime = 11;
+    private const byte SqlDateTime = 12;
+    private const byte SqlDecimal = 246;
+    private const byte SqlVarString = 253;
+
+    private const int Base64LineLength = 76;
 
     public static string ToText(ReadOnlyMemory<byte> stored)
     {
@@ -27,46 +51,82 @@ internal static class BinaryJson
     private static void Write(StringBuilder text, byte type, ReadOnlyMemory<byte> data, int depth)
     {
         var reader = new ByteReader(data);
-        _ = type switch
+        switch (type)
         {
-            // The types 0 to 3 are a small object, a large object, a small array and a large array.
-            < Literal when depth <= MaxDepth => WriteContainer(text, isObject: type < 2, width: type % 2 == 0 ? 2 : 4, data, depth),
-            Literal => text.Append(reader.Byte() switch { 0 => "null", 1 => "true", _ => "false" }),
-            Int16 or Int32 or Int64 => text.Append(reader.Signed(1 << ((type - 3) / 2)).ToString(CultureInfo.InvariantCulture)),
-            UInt16 or UInt32 or UInt64 => text.Append((ulong)reader.Little(1 << ((type - 4) / 2))),
-            Double => text.Append(Number(BitConverter.Int64BitsToDouble(reader.Little(8)))),
-            String => WriteString(text, reader.Text(Length(reader))),
-            Opaque => text.Append(OfSqlType(reader.Byte(), new ByteReader(reader.Take(Length(reader))))),
-            _ => throw new InvalidDataException($"A JSON value has the type {type} at the depth {depth}."),
-        };
+            case SmallObject or SmallArray when depth <= MaxDepth:
+                WriteContainer(text, isObject: type == SmallObject, width: 2, data, depth);
+                break;
+            case LargeObject or LargeArray when depth <= MaxDepth:
+                WriteContainer(text, isObject: type == LargeObject, width: 4, data, depth);
+                break;
+            case Literal:
+                text.Append(reader.Byte() switch { 0 => "null", 1 => "true", _ => "false" });
+                break;
+            case Int16 or Int32 or Int64:
+                text.Append(reader.Signed(GetIntegerSize(type)).ToString(CultureInfo.InvariantCulture));
+                break;
+            case UInt16 or UInt32 or UInt64:
+                text.Append((ulong)reader.Little(GetIntegerSize(type)));
+                break;
+            case Double:
+                text.Append(Number(BitConverter.Int64BitsToDouble(reader.Little(8))));
+                break;
+            case String:
+                WriteString(text, reader.Text(Length(reader)));
+                break;
+            case Opaque:
+                var sqlType = reader.Byte();
+                var content = reader.Take(Length(reader));
+                text.Append(OfSqlType(sqlType, new ByteReader(content)));
+                break;
+            default:
+                throw new InvalidDataException($"A JSON value has the type {type} at the depth {depth}.");
+        }
     }
 
-    /// <summary>
-    /// The count and the size, then offset and length of each key, then type and offset of each value. Small values replace their offset.
-    /// </summary>
-    private static StringBuilder WriteContainer(StringBuilder text, bool isObject, int width, ReadOnlyMemory<byte> data, int depth)
+    private static int GetIntegerSize(byte type) => type switch
     {
+        Int16 or UInt16 => sizeof(short),
+        Int32 or UInt32 => sizeof(int),
+        _ => sizeof(long),
+    };
+
+    private static void WriteContainer(StringBuilder text, bool isObject, int width, ReadOnlyMemory<byte> data, int depth)
+    {
+        // Bytes                Field
+        // width                count
+        // width                size in bytes
+        // count * (width + 2)  offset and length of each key (objects only)
+        // count * (1 + width)  type and offset of each value; a small value replaces its offset
         var values = new ByteReader(data);
         var count = values.Little(width);
-        _ = values.Little(width); // The size in bytes.
-        var keys = new ByteReader(values.Take(isObject ? count * (width + 2) : 0));
+        _ = values.Little(width);
+        var keyEntryBytes = isObject ? count * (width + 2) : 0;
+        var keys = new ByteReader(values.Take(keyEntryBytes));
         text.Append(isObject ? '{' : '[');
         for (var i = 0; i < count; i++)
         {
-            text.Append(i > 0 ? ", " : "");
+            if (i > 0)
+            {
+                text.Append(", ");
+            }
+
             if (isObject)
             {
-                WriteString(text, new ByteReader(From(keys.Little(width))).Text(keys.Little(2))).Append(": ");
+                var key = new ByteReader(SliceFrom(keys.Little(width)));
+                var keyLength = keys.Little(2);
+                WriteString(text, key.Text(keyLength)).Append(": ");
             }
 
             var type = values.Byte();
             var isInline = type is Literal or Int16 or UInt16 || (width == 4 && type is Int32 or UInt32);
-            Write(text, type, isInline ? values.Take(width) : From(values.Little(width)), depth + 1);
+            var value = isInline ? values.Take(width) : SliceFrom(values.Little(width));
+            Write(text, type, value, depth + 1);
         }
 
-        return text.Append(isObject ? '}' : ']');
+        text.Append(isObject ? '}' : ']');
 
-        ReadOnlyMemory<byte> From(long offset)
+        ReadOnlyMemory<byte> SliceFrom(long offset)
         {
             if (offset > data.Length)
             {
@@ -96,29 +156,50 @@ internal static class BinaryJson
     private static string Number(double value)
     {
         var parts = Math.Abs(value).ToString("R", CultureInfo.InvariantCulture).Split('E');
-        var point = parts[0].Split('.')[0].Length + (parts.Length > 1 ? int.Parse(parts[1], CultureInfo.InvariantCulture) : 0);
-        var all = parts[0].Replace(".", "", StringComparison.Ordinal);
-        var digits = all.Trim('0');
-        point = point - (all.Length - all.TrimStart('0').Length);
-        var text = value == 0 ? "0.0"
-            : point < -14 || (point > 15 && digits.Length <= point)
-                ? string.Create(CultureInfo.InvariantCulture, $"{digits[0]}{(digits.Length > 1 ? "." : "")}{digits[1..]}e{point - 1}")
-            : point <= 0 ? $"0.{new string('0', -point)}{digits}"
-            : point < digits.Length ? digits.Insert(point, ".")
-            : $"{digits.PadRight(point, '0')}.0";
+        var mantissa = parts[0];
+        var exponent = parts.Length > 1 ? int.Parse(parts[1], CultureInfo.InvariantCulture) : 0;
+        var digits = mantissa.Replace(".", "", StringComparison.Ordinal);
+        var leadingZeros = digits.Length - digits.TrimStart('0').Length;
+        var point = mantissa.Split('.')[0].Length + exponent - leadingZeros;
+        var text = value == 0 ? "0.0" : PlaceDecimalPoint(digits.Trim('0'), point);
         return double.IsNegative(value) ? $"-{text}" : text;
     }
 
-    /// <summary>A value that keeps its type of SQL within JSON.</summary>
+    /// <param name="point">The index of the decimal point, which may lie outside the digits.</param>
+    private static string PlaceDecimalPoint(string digits, int point)
+    {
+        var isTiny = point < -14;
+        var isHugeInteger = point > 15 && digits.Length <= point;
+        if (isTiny || isHugeInteger)
+        {
+            var separator = digits.Length > 1 ? "." : "";
+            return string.Create(CultureInfo.InvariantCulture, $"{digits[0]}{separator}{digits[1..]}e{point - 1}");
+        }
+
+        if (point <= 0)
+        {
+            return $"0.{new string('0', -point)}{digits}";
+        }
+
+        return point < digits.Length ? digits.Insert(point, ".") : $"{digits.PadRight(point, '0')}.0";
+    }
+
+    /// <summary>Formats a value that keeps its SQL type within JSON.</summary>
     private static string OfSqlType(byte type, ByteReader reader) => type switch
     {
-        246 => StoredValues.Decimal(reader, reader.Byte(), reader.Byte()),
-        10 => $"\"{StoredValues.DateAndTime(reader.Little(8), 0)[..10]}\"",
-        11 => $"\"{StoredValues.Time(reader.Little(8), 6)}\"",
-        7 or 12 => $"\"{StoredValues.DateAndTime(reader.Little(8), 6)}\"",
-        253 => WriteString(new StringBuilder(), reader.Text(reader.Rest.Length)).ToString(),
-        _ => $"\"base64:type{type}:{string.Join("\\n", Convert.ToBase64String(reader.Rest.Span).Chunk(76).Select(line => new string(line)))}\"",
+        SqlDecimal => StoredValues.Decimal(reader, reader.Byte(), reader.Byte()),
+        SqlDate => $"\"{StoredValues.DateAndTime(reader.Little(8), 0)[..10]}\"",
+        SqlTime => $"\"{StoredValues.Time(reader.Little(8), 6)}\"",
+        SqlTimestamp or SqlDateTime => $"\"{StoredValues.DateAndTime(reader.Little(8), 6)}\"",
+        SqlVarString => WriteString(new StringBuilder(), reader.Text(reader.Rest.Length)).ToString(),
+        _ => $"\"base64:type{type}:{FormatBase64Lines(reader.Rest.Span)}\"",
     };
+
+    private static string FormatBase64Lines(ReadOnlySpan<byte> bytes)
+    {
+        var lines = Convert.ToBase64String(bytes).Chunk(Base64LineLength).Select(line => new string(line));
+        return string.Join("\\n", lines);
+    }
 
     private static StringBuilder WriteString(StringBuilder text, string value)
     {
@@ -126,9 +207,18 @@ internal static class BinaryJson
         foreach (var letter in value)
         {
             var escape = "\"\\\b\f\n\r\t".IndexOf(letter, StringComparison.Ordinal);
-            _ = escape >= 0 ? text.Append('\\').Append("\"\\bfnrt"[escape])
-                : letter < ' ' ? text.Append(CultureInfo.InvariantCulture, $"\\u{(int)letter:x4}")
-                : text.Append(letter);
+            if (escape >= 0)
+            {
+                text.Append('\\').Append("\"\\bfnrt"[escape]);
+            }
+            else if (letter < ' ')
+            {
+                text.Append(CultureInfo.InvariantCulture, $"\\u{(int)letter:x4}");
+            }
+            else
+            {
+                text.Append(letter);
+            }
         }
 
         return text.Append('"');

@@ -17,7 +17,8 @@ internal abstract class GtidSet
         }
         catch (Exception e) when (e is FormatException or OverflowException)
         {
-            throw new ConnectException($"'{text}' is no set of {(isMariaDb ? "MariaDB's GTIDs" : "MySQL's GTIDs without tags")}.", e);
+            var expected = isMariaDb ? "MariaDB's GTIDs" : "MySQL's GTIDs without tags";
+            throw new ConnectException($"'{text}' is no set of {expected}.", e);
         }
     }
 
@@ -78,23 +79,37 @@ internal sealed class MySqlGtids(ImmutableDictionary<Guid, (long First, long Las
         return new MySqlGtids(_ranges.SetItem(server, [.. merged]));
     }
 
-    public override bool Covers(GtidSet other) => ((MySqlGtids)other)._ranges.All(
-        server => server.Value.All(
-            range => _ranges.GetValueOrDefault(server.Key, []).Any(own => own.First <= range.First && range.Last <= own.Last)));
+    public override bool Covers(GtidSet other) =>
+        ((MySqlGtids)other)._ranges.All(server => server.Value.All(range => CoversRange(server.Key, range)));
 
     /// <summary>The form of COM_BINLOG_DUMP_GTID, in which the end of a range is exclusive.</summary>
-    public byte[] ToBytes() =>
-    [
-        .. BitConverter.GetBytes((long)_ranges.Count),
-        .. _ranges.SelectMany(server => (byte[])
-        [
-            .. server.Key.ToByteArray(bigEndian: true),
-            .. BitConverter.GetBytes(server.Value.LongLength),
-            .. server.Value.SelectMany(range => BitConverter.GetBytes(range.First).Concat(BitConverter.GetBytes(range.Last + 1))),
-        ]),
-    ];
+    public byte[] ToBytes()
+    {
+        var bytes = new List<byte>();
+        bytes.AddRange(BitConverter.GetBytes((long)_ranges.Count));
+        foreach (var (server, serverRanges) in _ranges)
+        {
+            bytes.AddRange(server.ToByteArray(bigEndian: true));
+            bytes.AddRange(BitConverter.GetBytes(serverRanges.LongLength));
+            foreach (var (first, last) in serverRanges)
+            {
+                bytes.AddRange(BitConverter.GetBytes(first));
+                bytes.AddRange(BitConverter.GetBytes(last + 1));
+            }
+        }
 
-    public override string ToString() => string.Join(
-        ',', _ranges.OrderBy(range => range.Key)
-            .Select(pair => $"{pair.Key}{string.Concat(pair.Value.Select(range => $":{range.First}-{range.Last}"))}"));
+        return [.. bytes];
+    }
+
+    public override string ToString()
+    {
+        var servers = _ranges.OrderBy(server => server.Key);
+        return string.Join(',', servers.Select(server => $"{server.Key}{FormatRanges(server.Value)}"));
+    }
+
+    private static string FormatRanges((long First, long Last)[] serverRanges) =>
+        string.Concat(serverRanges.Select(range => $":{range.First}-{range.Last}"));
+
+    private bool CoversRange(Guid server, (long First, long Last) range) =>
+        _ranges.GetValueOrDefault(server, []).Any(own => own.First <= range.First && range.Last <= own.Last);
 }

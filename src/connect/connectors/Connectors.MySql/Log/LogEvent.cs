@@ -76,6 +76,11 @@ internal sealed record LogEvent(EventType Type, long Time, long ServerId, long S
     /// <param name="isColumn">In a column, the first byte may also say "not compressed", or "without zlib's wrapper".</param>
     public static ReadOnlyMemory<byte> Inflate(ReadOnlyMemory<byte> data, bool isColumn = false)
     {
+        const int LengthSizeMask = 0x07;
+        const int RawDeflateFlag = 0x08;
+        const int AlgorithmMask = 0xF0;
+        const int Zlib = 0x80;
+
         var reader = new ByteReader(data);
         var header = isColumn && data.IsEmpty ? 0 : reader.Byte();
         if (isColumn && header == 0)
@@ -83,15 +88,16 @@ internal sealed record LogEvent(EventType Type, long Time, long ServerId, long S
             return reader.Rest;
         }
 
-        var length = reader.Big(header & 7);
-        if ((header & 0xF0) != 0x80 || length > Packets.MaxBytes)
+        var length = reader.Big(header & LengthSizeMask);
+        if ((header & AlgorithmMask) != Zlib || length > Packets.MaxBytes)
         {
             throw new InvalidDataException($"Compressed data of the kind {header} with {length} bytes is not supported.");
         }
 
         var input = new MemoryStream(reader.Rest.ToArray());
         var output = new byte[length];
-        using Stream stream = isColumn && (header & 8) != 0
+        var isRawDeflate = isColumn && (header & RawDeflateFlag) != 0;
+        using Stream stream = isRawDeflate
             ? new DeflateStream(input, CompressionMode.Decompress)
             : new ZLibStream(input, CompressionMode.Decompress);
         if (stream.ReadAtLeast(output, output.Length, throwOnEndOfStream: false) != length)
