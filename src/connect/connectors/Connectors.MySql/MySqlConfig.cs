@@ -38,7 +38,7 @@ internal static class MySqlConfig
         new(ServerId, ConfigType.Long, "The connector's id among the server's replicas, which no other may have. Left out, it is a random one.")
         {
             Importance = ConfigImportance.High, Group = ChangeConfig.Connection,
-            FindProblem = value => (long)value is < 1 or > uint.MaxValue ? $"Value must be between 1 and {uint.MaxValue}" : null,
+            FindProblem = FindServerIdProblem,
         },
         new(ConnectTimeout, ConfigType.Int, "How long connecting and logging in may take.")
         {
@@ -61,8 +61,7 @@ internal static class MySqlConfig
         new(KeySecret, ConfigType.Password, "The password of that file.") { Group = ChangeConfig.Connection },
         ChangeConfig.List(DatabaseInclude, "Regular expressions for the databases to read. Left out, all are, but for the server's own."),
         ChangeConfig.List(DatabaseExclude, "Regular expressions for the databases to leave out."),
-        .. ChangeConfig.TableKeys("DATABASE.TABLE")
-            .Select(key => key.Name == ChangeConfig.Snapshot ? key with { AllowedValues = SnapshotModes } : key),
+        .. ChangeConfig.TableKeys("DATABASE.TABLE").Select(RestrictSnapshotModes),
         new(Locking, ConfigType.String, "Whether writers of MySQL wait for a moment when a snapshot begins. With none, some changes may come twice.")
         {
             Default = "minimal", Group = ChangeConfig.Tables, AllowedValues = ["minimal", "none"]
@@ -80,4 +79,10 @@ internal static class MySqlConfig
 
     public static IEnumerable<ConfigProblem> FindProblems(ConfigValues config) =>
         [.. ChangeConfig.FindProblems(config, DatabaseInclude, DatabaseExclude), .. ChangeConfig.Reject(config, Missing)];
+
+    private static string? FindServerIdProblem(object value) =>
+        (long)value is < 1 or > uint.MaxValue ? $"Value must be between 1 and {uint.MaxValue}" : null;
+
+    private static ConfigKey RestrictSnapshotModes(ConfigKey key) =>
+        key.Name == ChangeConfig.Snapshot ? key with { AllowedValues = SnapshotModes } : key;
 }

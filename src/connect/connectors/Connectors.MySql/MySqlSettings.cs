@@ -11,9 +11,7 @@ internal sealed class MySqlSettings(ConfigValues config, string connector)
 
     public Schema SourceSchema { get; } = Origin.SchemaOf(connector);
 
-    public uint ServerId { get; } = config.Find(MySqlConfig.ServerId) is null
-        ? (uint)RandomNumberGenerator.GetInt32(1 << 20, int.MaxValue)
-        : (uint)config.GetLong(MySqlConfig.ServerId);
+    public uint ServerId { get; } = ReadOrGenerateServerId(config);
 
     public bool Locks { get; } = Lower(config, MySqlConfig.Locking) != "none";
 
@@ -23,4 +21,14 @@ internal sealed class MySqlSettings(ConfigValues config, string connector)
 
     public bool Has(TableName table) =>
         table.Database is not ("mysql" or "sys" or "information_schema" or "performance_schema") && HasTable(table.Database, table.Name);
+
+    private static uint ReadOrGenerateServerId(ConfigValues config)
+    {
+        if (config.Find(MySqlConfig.ServerId) is not null)
+        {
+            return (uint)config.GetLong(MySqlConfig.ServerId);
+        }
+
+        return (uint)RandomNumberGenerator.GetInt32(1 << 20, int.MaxValue);
+    }
 }

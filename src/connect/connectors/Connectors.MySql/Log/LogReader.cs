@@ -8,12 +8,23 @@ namespace Milena.Connectors.MySql;
 /// <summary>Reads the binary log as a replica does. It checks checksums, follows the files, and unpacks compressed transactions.</summary>
 internal static class LogReader
 {
-    /// <summary>Timestamp 4, type 1, server id 4, size 4, end position 4, flags 2.</summary>
+    // The header of an event:
+    // Bytes  Field
+    // 4      timestamp
+    // 1      type
+    // 4      server id
+    // 4      size
+    // 4      end position
+    // 2      flags
     private const int HeaderBytes = 19;
+    private const int SizeOffset = 9;
+    private const long FirstEventPosition = 4;
     private const int ChecksumBytes = 4;
     private const int Ignorable = 0x80;
     private const byte Dump = 0x12;
     private const byte DumpByGtid = 0x1E;
+    private const byte NonBlockingFlag = 1;
+    private const byte ThroughGtidFlag = 4;
 
     /// <summary>
     /// The server sends a heartbeat after five idle seconds. "NONE" says that checksums are understood, and that the first event, which comes before
@@ -30,14 +41,21 @@ internal static class LogReader
         Server server, BinlogPosition from, GtidSet? gtids, uint serverId, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var session = await server.OpenAsync(cancellation);
-        await session.QueryAsync(gtids is MariaDbGtids ? $"{Setup}, @slave_connect_state = '{gtids}'" : Setup, cancellation);
-        await session.Packets.SendCommandAsync(
-            CommandOf(gtids is null ? from : new BinlogPosition("", 4), gtids as MySqlGtids, serverId), cancellation);
+        var setup = gtids is MariaDbGtids ? $"{Setup}, @slave_connect_state = '{gtids}'" : Setup;
+        await session.QueryAsync(setup, cancellation);
+        var start = gtids is null ? from : new BinlogPosition("", FirstEventPosition);
+        await session.Packets.SendCommandAsync(CommandOf(start, gtids as MySqlGtids, serverId), cancellation);
         using var silence = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var point = from;
         var hasChecksums = false;
-        while (await ReadAsync(session.Packets, silence, cancellation) is var packet && !Packets.IsEnd(packet))
+        while (true)
         {
+            var packet = await ReadPacketAsync(session.Packets, silence, cancellation);
+            if (Packets.IsEnd(packet))
+            {
+                yield break;
+            }
+
             var bytes = packet.AsMemory(1);
             var logEvent = Parse(bytes, point);
             if (logEvent.Type == EventType.FormatDescription)
@@ -64,8 +82,13 @@ internal static class LogReader
                 logEvent = logEvent with { End = new BinlogPosition(body.Terminated(), position) };
             }
 
-            point = logEvent.Type is EventType.Heartbeat or EventType.HeartbeatV2 ? point : logEvent.End;
-            foreach (var inner in logEvent.Type == EventType.TransactionPayload ? Unpack(logEvent) : [logEvent])
+            if (logEvent.Type is not (EventType.Heartbeat or EventType.HeartbeatV2))
+            {
+                point = logEvent.End;
+            }
+
+            var events = logEvent.Type == EventType.TransactionPayload ? Unpack(logEvent) : [logEvent];
+            foreach (var inner in events)
             {
                 yield return inner;
             }
@@ -77,8 +100,10 @@ internal static class LogReader
     {
         try
         {
-            var events = ReadAsync(server, new BinlogPosition(file, 4), null, 0, cancellation);
-            return (await events.FirstOrDefaultAsync(logEvent => logEvent.Type == EventType.FormatDescription, cancellation))?.Time;
+            var start = new BinlogPosition(file, FirstEventPosition);
+            var description = await ReadAsync(server, start, gtids: null, serverId: 0, cancellation)
+                .FirstOrDefaultAsync(logEvent => logEvent.Type == EventType.FormatDescription, cancellation);
+            return description?.Time;
         }
         catch (ServerException e) when (e.IsLogMissing)
         {
@@ -117,13 +142,27 @@ internal static class LogReader
     private static byte[] CommandOf(BinlogPosition from, MySqlGtids? gtids, uint serverId)
     {
         var id = BitConverter.GetBytes(serverId);
-        var neverWaits = (byte)(serverId == 0 ? 1 : 0);
-        return gtids?.ToBytes() is { } set
-            ? [DumpByGtid, (byte)(neverWaits | 4), 0, .. id, 0, 0, 0, 0, .. BitConverter.GetBytes(4L), .. BitConverter.GetBytes(set.Length), .. set]
-            : [Dump, .. BitConverter.GetBytes((uint)from.Position), neverWaits, 0, .. id, .. Encoding.UTF8.GetBytes(from.File)];
+        var flags = serverId == 0 ? NonBlockingFlag : (byte)0;
+        if (gtids is null)
+        {
+            var position = BitConverter.GetBytes((uint)from.Position);
+            return [Dump, .. position, flags, 0, .. id, .. Encoding.UTF8.GetBytes(from.File)];
+        }
+
+        var gtidBytes = gtids.ToBytes();
+        return
+        [
+            DumpByGtid,
+            (byte)(flags | ThroughGtidFlag), 0,
+            .. id,
+            0, 0, 0, 0, // The length of the file name, which is empty.
+            .. BitConverter.GetBytes(FirstEventPosition),
+            .. BitConverter.GetBytes(gtidBytes.Length),
+            .. gtidBytes,
+        ];
     }
 
-    private static async ValueTask<byte[]> ReadAsync(Packets packets, CancellationTokenSource silence, CancellationToken cancellation)
+    private static async ValueTask<byte[]> ReadPacketAsync(Packets packets, CancellationTokenSource silence, CancellationToken cancellation)
     {
         try
         {
@@ -140,7 +179,7 @@ internal static class LogReader
         }
     }
 
-    /// <param name="last">The end of the event before. It stands for the end of an event that tells none.</param>
+    /// <param name="last">The end of the previous event. It is used for an event without an end position.</param>
     private static LogEvent Parse(ReadOnlyMemory<byte> bytes, BinlogPosition last)
     {
         var reader = new ByteReader(bytes);
@@ -150,9 +189,13 @@ internal static class LogReader
         var size = reader.Little(4);
         var end = reader.Little(4);
         var flags = reader.Little(2);
-        return new LogEvent(
-            type, time, serverId, end == 0 ? last.Position : end - size, end == 0 ? last : last with { Position = end }, (flags & Ignorable) != 0,
-            reader.Rest);
+        var isIgnorable = (flags & Ignorable) != 0;
+        if (end == 0)
+        {
+            return new LogEvent(type, time, serverId, last.Position, last, isIgnorable, reader.Rest);
+        }
+
+        return new LogEvent(type, time, serverId, end - size, last with { Position = end }, isIgnorable, reader.Rest);
     }
 
     /// <summary>MySQL's compressed transaction: fields of type, length and value up to the type 0, and then the events.</summary>
@@ -161,10 +204,13 @@ internal static class LogReader
         const int Compression = 2, Zstandard = 0, None = 255;
         var reader = new ByteReader(payload.Body);
         var compression = (long)Zstandard;
-        while (reader.Packed() is var field and not 0)
+        for (var field = reader.Packed(); field != 0; field = reader.Packed())
         {
             var value = new ByteReader(reader.Take(reader.Packed()));
-            compression = field == Compression ? value.Packed() : compression;
+            if (field == Compression)
+            {
+                compression = value.Packed();
+            }
         }
 
         var input = new MemoryStream(reader.Rest.ToArray());
@@ -177,9 +223,13 @@ internal static class LogReader
         var header = new byte[HeaderBytes];
         while (stream.ReadAtLeast(header, HeaderBytes, throwOnEndOfStream: false) == HeaderBytes)
         {
-            var body = BitConverter.ToInt32(header, 9) is var size and >= HeaderBytes and <= Packets.MaxBytes
-                ? new byte[size - HeaderBytes]
-                : throw new InvalidDataException($"An event in the transaction before {payload.End} has a wrong size.");
+            var size = BitConverter.ToInt32(header, SizeOffset);
+            if (size is < HeaderBytes or > Packets.MaxBytes)
+            {
+                throw new InvalidDataException($"An event in the transaction before {payload.End} has a wrong size.");
+            }
+
+            var body = new byte[size - HeaderBytes];
             stream.ReadExactly(body);
             yield return Parse(header, payload.End) with { Start = payload.Start, End = payload.End, Body = body };
         }

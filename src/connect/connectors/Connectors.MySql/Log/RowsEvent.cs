@@ -1,13 +1,13 @@
 namespace Milena.Connectors.MySql;
 
 /// <summary>An event with inserted, updated or deleted rows of one table.</summary>
-internal sealed class RowsEvent(LogEvent logged)
+internal sealed class RowsEvent(LogEvent logEvent)
 {
-    public LogEvent Event => logged;
+    public LogEvent Event => logEvent;
 
-    public string Operation { get; } = OperationOf(logged.Type)!;
+    public string Operation { get; } = OperationOf(logEvent.Type)!;
 
-    public long TableId { get; } = new ByteReader(logged.Body).Little(6);
+    public long TableId { get; } = new ByteReader(logEvent.Body).Little(6);
 
     /// <returns>c, u or d; null for an event without rows.</returns>
     public static string? OperationOf(EventType type) => type switch
@@ -18,35 +18,47 @@ internal sealed class RowsEvent(LogEvent logged)
         _ => null,
     };
 
-    /// <summary>Table id 6, flags 2, extra data in version 2, the number of columns, and a bit for each column that the rows have.</summary>
+    /// <summary>Reads and checks the event's header.</summary>
     /// <returns>A reader of the rows. An update has the old and the new row in turn.</returns>
     /// <exception cref="MissedChangesException">The rows are not whole.</exception>
     public ByteReader Open(LoggedTable table)
     {
-        if (logged.Type == EventType.PartialUpdateRows)
+        if (logEvent.Type == EventType.PartialUpdateRows)
         {
             throw new MissedChangesException(
-                $"an update of {table.Name} before {logged.End} has only parts of JSON values. Every session needs binlog_row_value_options=''");
+                $"an update of {table.Name} before {logEvent.End} has only parts of JSON values. Every session needs binlog_row_value_options=''");
         }
 
-        var reader = new ByteReader(logged.Body);
+        // Bytes     Field
+        // 6         table id
+        // 2         flags
+        // 2 + n     extra data, after a length that counts itself (version 2 only)
+        // variable  number of columns
+        // variable  for each row image, a bitmap of the columns that it has
+        var reader = new ByteReader(logEvent.Body);
         reader.Take(8);
-        reader.Take(logged.Type is >= EventType.WriteRows and <= EventType.DeleteRows ? reader.Little(2) - 2 : 0);
+        var isVersion2 = logEvent.Type is >= EventType.WriteRows and <= EventType.DeleteRows;
+        if (isVersion2)
+        {
+            reader.Take(reader.Little(2) - 2);
+        }
+
         if (reader.Packed() != table.Width)
         {
-            throw new InvalidDataException($"The rows before {logged.End} have other columns than their table {table.Name}.");
+            throw new InvalidDataException($"The rows before {logEvent.End} have other columns than their table {table.Name}.");
         }
 
-        for (var image = Operation == "u" ? 2 : 1; image > 0; image--)
+        var imageCount = Operation == "u" ? 2 : 1;
+        for (var image = 0; image < imageCount; image++)
         {
             var present = reader.Take((table.Width + 7) / 8);
             if (Enumerable.Range(0, table.Width).Any(i => (present.Span[i / 8] & (1 << (i % 8))) == 0))
             {
                 throw new MissedChangesException(
-                    $"the rows of {table.Name} before {logged.End} lack columns. Every session needs binlog_row_image=FULL");
+                    $"the rows of {table.Name} before {logEvent.End} lack columns. Every session needs binlog_row_image=FULL");
             }
         }
 
-        return logged.Type >= EventType.CompressedWriteRows ? new ByteReader(LogEvent.Inflate(reader.Rest)) : reader;
+        return logEvent.Type >= EventType.CompressedWriteRows ? new ByteReader(LogEvent.Inflate(reader.Rest)) : reader;
     }
 }

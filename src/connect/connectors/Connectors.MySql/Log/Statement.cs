@@ -37,13 +37,8 @@ internal sealed partial class Statement
     {
         _text = text;
         _database = database;
-        _tokens =
-        [
-            .. (hasBackslashEscapes ? Tokens() : TokensWithoutEscapes()).Matches(text).Where(match => !match.Groups["skip"].Success)
-                .Select(match => match.Value[0] is '`' or '"' && match.Length > 1
-                    ? new Token(match.Value[1..^1].Replace(new string(match.Value[0], 2), match.Value[..1], StringComparison.Ordinal), "")
-                    : new Token(match.Value, match.Value.ToUpperInvariant()))
-        ];
+        var tokenizer = hasBackslashEscapes ? Tokens() : TokensWithoutEscapes();
+        _tokens = [.. tokenizer.Matches(text).Where(match => !match.Groups["skip"].Success).Select(CreateToken)];
         if (Word(0) == "SET" && Word(1) == "STATEMENT")
         {
             _tokens.RemoveRange(0, _tokens.FindIndex(token => token.Word == "FOR") + 1);
@@ -69,22 +64,22 @@ internal sealed partial class Statement
     public bool MayFindTable => Creates && Word(2) == "IF";
 
     /// <summary>Whether the name of a column may be gone afterwards, or stand for another column.</summary>
-    public bool ReplacesColumns => Word(0) == "ALTER" && (Has("DROP") || Has("RENAME") || Has("CHANGE"));
+    public bool ReplacesColumns => Word(0) == "ALTER" && HasAnyWord("DROP", "RENAME", "CHANGE");
 
     public bool Drops => Kind == StatementKind.Definition && Word(0) == "DROP" && Word(1) != "INDEX";
 
     /// <summary>Whether a definition may remove, add or convert rows, or change their keys. The log has no rows for that.</summary>
     public bool RewritesRows => Kind == StatementKind.Definition && Word(0) switch
     {
-        "ALTER" => Renames || Has("IGNORE") || Has("MODIFY") || Has("CHANGE") || Has("CONVERT") || Has("PRIMARY") || Has("TRUNCATE")
-            || Has("DROP", "PARTITION") || Has("DISCARD") || Has("IMPORT"),
+        "ALTER" => Renames
+            || Has("DROP", "PARTITION")
+            || HasAnyWord("IGNORE", "MODIFY", "CHANGE", "CONVERT", "PRIMARY", "TRUNCATE", "DISCARD", "IMPORT"),
         "CREATE" => Has("REPLACE", "TABLE"),
         _ => Drops || Renames || _tokens.Exists(token => token.Text.Equals("PRIMARY", StringComparison.OrdinalIgnoreCase)),
     };
 
     /// <summary>Whether the statement is logged instead of its rows. Row-based logging writes <c>CREATE TABLE</c> without its query.</summary>
-    public bool ReplacesRows => Kind == StatementKind.Rows
-        || (Creates && (Has("SELECT") || Has("VALUES", "(") || Has("VALUES", "ROW")));
+    public bool ReplacesRows => Kind == StatementKind.Rows || (Creates && HasQuery);
 
     /// <summary>The id in a statement of an XA transaction. Servers write it in one form, after two words.</summary>
     public string Xid => _text.Split(' ', 3)[^1];
@@ -94,21 +89,26 @@ internal sealed partial class Statement
     /// <summary>The name of a savepoint.</summary>
     public string LastName => _tokens[^1].Text;
 
-    /// <summary>
-    /// Thread 4, duration 4, length of the database's name 1, error 2, length of the session's variables 2; then these, and the text.
-    /// </summary>
-    public static Statement Read(LogEvent logged)
+    /// <summary>Reads the statement of a query event.</summary>
+    public static Statement Read(LogEvent logEvent)
     {
         const long NoBackslashEscapes = 1 << 20;
-        var reader = new ByteReader(logged.Body);
-        var (thread, _, nameLength, _, variablesLength) = (reader.Little(4), reader.Take(4), reader.Byte(), reader.Take(2), reader.Little(2));
-        reader.Take(logged.Type == EventType.ExecuteLoad ? 13 : 0);
-        // Servers write the flags first, with the code 0, and then the SQL mode, with the code 1.
-        var variables = reader.Take(variablesLength).Span;
-        variables = variables is [0, _, _, _, _, ..] ? variables[5..] : variables;
-        var mode = variables is [1, ..] and { Length: > 8 } ? BitConverter.ToInt64(variables[1..]) : 0;
+        const int LoadHeaderBytes = 13;
+
+        var reader = new ByteReader(logEvent.Body);
+        var thread = reader.Little(4);
+        reader.Take(4); // The duration.
+        var nameLength = reader.Byte();
+        reader.Take(2); // The error code.
+        var variablesLength = reader.Little(2);
+        if (logEvent.Type == EventType.ExecuteLoad)
+        {
+            reader.Take(LoadHeaderBytes);
+        }
+
+        var mode = ReadSqlMode(reader.Take(variablesLength).Span);
         var database = reader.Text(nameLength + 1)[..^1];
-        var text = logged.Type == EventType.CompressedQuery ? LogEvent.Inflate(reader.Rest) : reader.Rest;
+        var text = logEvent.Type == EventType.CompressedQuery ? LogEvent.Inflate(reader.Rest) : reader.Rest;
         return new Statement(Encoding.UTF8.GetString(text.Span), database, (mode & NoBackslashEscapes) == 0) { Thread = thread };
     }
 
@@ -119,17 +119,52 @@ internal sealed partial class Statement
     /// <summary>Whether any of its words may be the name of this table or routine.</summary>
     public bool Mentions(TableName name) => AllNames.Exists(written => MayBe(written.Database, name.Database) && MayBe(written.Name, name.Name));
 
-    private List<TableName> AllNames =>
-        _allNames ??= [.. Enumerable.Range(1, Math.Max(_tokens.Count - 1, 0)).Where(i => Word(i - 1) != ".").Select(NameAt).Distinct()];
+    private bool HasQuery => Has("SELECT") || Has("VALUES", "(") || Has("VALUES", "ROW");
+
+    private List<TableName> AllNames => _allNames ??= FindAllNames();
+
+    private List<TableName> FindAllNames()
+    {
+        var nameStarts = Enumerable.Range(1, Math.Max(_tokens.Count - 1, 0)).Where(i => Word(i - 1) != ".");
+        return [.. nameStarts.Select(NameAt).Distinct()];
+    }
+
+    private static Token CreateToken(Match match)
+    {
+        var text = match.Value;
+        var isQuoted = text[0] is '`' or '"' && text.Length > 1;
+        if (!isQuoted)
+        {
+            return new Token(text, text.ToUpperInvariant());
+        }
+
+        var quote = text[..1];
+        return new Token(text[1..^1].Replace(quote + quote, quote, StringComparison.Ordinal), Word: "");
+    }
+
+    /// <summary>Each session variable follows its code. Servers write the flags first, and then the SQL mode.</summary>
+    private static long ReadSqlMode(ReadOnlySpan<byte> variables)
+    {
+        const byte FlagsCode = 0;
+        const byte SqlModeCode = 1;
+
+        if (variables.Length > sizeof(int) && variables[0] == FlagsCode)
+        {
+            variables = variables[(1 + sizeof(int))..];
+        }
+
+        var hasSqlMode = variables.Length > sizeof(long) && variables[0] == SqlModeCode;
+        return hasSqlMode ? BitConverter.ToInt64(variables[1..]) : 0;
+    }
 
     private static bool MayBe(string written, string name) =>
         written.Equals(name, StringComparison.OrdinalIgnoreCase) || (written.Contains('\uFFFD', StringComparison.Ordinal) && !Ascii.IsValid(name));
 
     private (StatementKind, IReadOnlyList<TableName>) Classify()
     {
-        var what = Skip(1, "OR", "REPLACE", "ONLINE", "IGNORE", "UNIQUE");
-        var first = Skip(what + 1, "IF", "NOT", "EXISTS");
-        return (Word(0), Word(what)) switch
+        var objectTypeIndex = Skip(1, "OR", "REPLACE", "ONLINE", "IGNORE", "UNIQUE");
+        var nameIndex = Skip(objectTypeIndex + 1, "IF", "NOT", "EXISTS");
+        return (Word(0), Word(objectTypeIndex)) switch
         {
             ("BEGIN", _) => (StatementKind.Begin, []),
             ("XA", "START") => (StatementKind.BeginXa, []),
@@ -144,17 +179,17 @@ internal sealed partial class Statement
             ("INSERT" or "REPLACE", _) => (StatementKind.Rows, [NameAt(Skip(1, "LOW_PRIORITY", "HIGH_PRIORITY", "DELAYED", "IGNORE", "INTO"))]),
             ("UPDATE" or "DELETE" or "LOAD" or "WITH" or "SELECT", _) => (StatementKind.Rows, AllNames),
             ("ANALYZE", not ("TABLE" or "TABLES" or "LOCAL" or "NO_WRITE_TO_BINLOG")) => (StatementKind.Rows, AllNames),
-            ("ALTER", "TABLE") when Word(_tokens.Count - 1) == "KEYS" && _tokens.Count <= first + 5 => (StatementKind.Other, []),
+            ("ALTER", "TABLE") when Word(_tokens.Count - 1) == "KEYS" && _tokens.Count <= nameIndex + 5 => (StatementKind.Other, []),
             // A second TABLE names the other side of an exchange or conversion of a partition.
             ("ALTER", "TABLE") =>
-                (StatementKind.Definition, [NameAt(first), .. NamesAfter("RENAME", "TO", "AS", "="), .. NamesAfter("TABLE").Skip(1)]),
-            ("CREATE", "TABLE") => (StatementKind.Definition, [NameAt(first)]),
-            ("DROP" or "RENAME", "TABLE" or "TABLES") => (StatementKind.Definition, [NameAt(first), .. NamesAfter(","), .. NamesAfter("TO")]),
+                (StatementKind.Definition, [NameAt(nameIndex), .. NamesAfter("RENAME", "TO", "AS", "="), .. NamesAfter("TABLE").Skip(1)]),
+            ("CREATE", "TABLE") => (StatementKind.Definition, [NameAt(nameIndex)]),
+            ("DROP" or "RENAME", "TABLE" or "TABLES") => (StatementKind.Definition, [NameAt(nameIndex), .. NamesAfter(","), .. NamesAfter("TO")]),
             ("DROP", "INDEX") => (StatementKind.Definition, [.. NamesAfter("ON")]),
             // A unique index may become the key, and an index on an expression adds a hidden column.
-            ("CREATE", "INDEX") when Word(what - 1) == "UNIQUE" || Has("(", "(") || Has(",", "(") =>
+            ("CREATE", "INDEX") when Word(objectTypeIndex - 1) == "UNIQUE" || Has("(", "(") || Has(",", "(") =>
                 (StatementKind.Definition, [.. NamesAfter("ON")]),
-            ("DROP", "DATABASE" or "SCHEMA") => (StatementKind.Definition, [new TableName(Text(first), "*")]),
+            ("DROP", "DATABASE" or "SCHEMA") => (StatementKind.Definition, [new TableName(Text(nameIndex), "*")]),
             _ => (StatementKind.Other, []),
         };
     }
@@ -164,11 +199,17 @@ internal sealed partial class Statement
     private bool Has(string word, string? next = null) =>
         Enumerable.Range(0, _tokens.Count).Any(i => Word(i) == word && (next is null || Word(i + 1) == next));
 
+    private bool HasAnyWord(params string[] words) => _tokens.Exists(token => words.Contains(token.Word));
+
     private string Text(int index) => index < _tokens.Count ? _tokens[index].Text : "";
 
     private int Skip(int index, params string[] words) => words.Contains(Word(index)) ? Skip(index + 1, words) : index;
 
-    private TableName NameAt(int index) => Word(index + 1) == "." ? new(Text(index), Text(index + 2)) : new(_database, Text(index));
+    private TableName NameAt(int index)
+    {
+        var isQualified = Word(index + 1) == ".";
+        return isQualified ? new TableName(Text(index), Text(index + 2)) : new TableName(_database, Text(index));
+    }
 
     private IEnumerable<TableName> NamesAfter(string word, params string[] skipped) =>
         Enumerable.Range(0, _tokens.Count).Where(i => Word(i) == word && Word(i + 1) is not ("COLUMN" or "INDEX" or "KEY"))

@@ -23,7 +23,14 @@ internal sealed class TableMap
         var types = reader.Take(reader.Packed()).ToArray();
         var details = new ByteReader(reader.Take(reader.Packed()));
         var optional = reader.Take((types.Length + 7) / 8).ToArray();
-        Stored = [.. types.Select((type, i) => ReadColumn(name, type, details) with { IsOptional = (optional[i / 8] & (1 << (i % 8))) != 0 })];
+        var columns = new StoredColumn[types.Length];
+        for (var i = 0; i < types.Length; i++)
+        {
+            var isOptional = (optional[i / 8] & (1 << (i % 8))) != 0;
+            columns[i] = ReadColumn(name, (WireType)types[i], details) with { IsOptional = isOptional };
+        }
+
+        Stored = columns;
         while (!reader.IsAtEnd)
         {
             _fields[reader.Byte()] = reader.Take(reader.Packed());
@@ -45,11 +52,51 @@ internal sealed class TableMap
         LabelCollations = 11,
     }
 
+    /// <summary>The codes of column types in MySQL's protocol. The compressed types are MariaDB's.</summary>
+    private enum WireType : byte
+    {
+        Tiny = 1,
+        Short = 2,
+        Long = 3,
+        Float = 4,
+        Double = 5,
+        Timestamp = 7,
+        LongLong = 8,
+        Int24 = 9,
+        Date = 10,
+        Time = 11,
+        DateTime = 12,
+        Year = 13,
+        NewDate = 14,
+        Varchar = 15,
+        Bit = 16,
+        Timestamp2 = 17,
+        DateTime2 = 18,
+        Time2 = 19,
+        TypedArray = 20,
+        CompressedBlob = 140,
+        CompressedVarchar = 141,
+        Vector = 242,
+        Json = 245,
+        NewDecimal = 246,
+        Enum = 247,
+        Set = 248,
+        Blob = 252,
+        String = 254,
+        Geometry = 255,
+    }
+
     public IReadOnlyList<StoredColumn> Stored { get; }
 
     public bool HasNames => _fields.ContainsKey((byte)Part.Names);
 
-    public static TableName ReadName(ByteReader reader) => new(reader.Text(reader.Byte() + 1)[..^1], reader.Text(reader.Byte() + 1)[..^1]);
+    public static TableName ReadName(ByteReader reader)
+    {
+        // Each name follows its length, and ends with a zero byte.
+        var database = reader.Text(reader.Byte() + 1)[..^1];
+        var table = reader.Text(reader.Byte() + 1)[..^1];
+        return new TableName(database, table);
+    }
 
     /// <summary>The table's definition, if <see cref="HasNames"/>. Each part lists only the columns of the types that it concerns.</summary>
     public async Task<TableDefinition> DefineAsync(CharacterSets sets, bool isMariaDb, CancellationToken cancellation)
@@ -59,38 +106,49 @@ internal sealed class TableMap
         var signs = Read(Part.Signs).Rest;
         var enums = Read(Part.EnumLabels);
         var labelSets = Read(Part.SetLabels);
-        var collations = Collations(Part.UsualCollation, Part.Collations);
-        var labelCollations = Collations(Part.UsualLabelCollation, Part.LabelCollations);
+        var nextCollation = Collations(Part.UsualCollation, Part.Collations);
+        var nextLabelCollation = Collations(Part.UsualLabelCollation, Part.LabelCollations);
         var columns = new List<Column>();
-        var numbers = 0;
+        var numericIndex = 0;
         foreach (var stored in Stored)
         {
             var column = new Column(names.Text(names.Packed()), stored.Kind, stored.IsOptional) { Length = stored.Size, Scale = stored.Scale };
             switch (stored.Kind)
             {
                 case <= ColumnKind.Year:
-                    column = column with { IsUnsigned = (signs.Span[numbers / 8] & (0x80 >> (numbers++ % 8))) != 0 };
+                    var isUnsigned = (signs.Span[numericIndex / 8] & (0x80 >> (numericIndex % 8))) != 0;
+                    column = column with { IsUnsigned = isUnsigned };
+                    numericIndex++;
                     break;
-                case ColumnKind.Binary when sets.NameOf(collations()) is var set and not CharacterSets.Binary:
-                    column = column with { Kind = ColumnKind.Text, CharacterSet = set };
+                case ColumnKind.Binary:
+                    var characterSet = sets.NameOf(nextCollation());
+                    if (characterSet != CharacterSets.Binary)
+                    {
+                        column = column with { Kind = ColumnKind.Text, CharacterSet = characterSet };
+                    }
+
                     break;
                 case ColumnKind.Vector:
-                    collations();
+                    nextCollation();
                     break;
                 case ColumnKind.Geometry:
                     // MariaDB lists a collation for a geometry column too. Skip it.
-                    _ = isMariaDb ? collations() : 0;
-                    column = shapes.Packed() == 1 ? column with { Kind = ColumnKind.Point } : column;
-                    break;
-                case ColumnKind.Enum or ColumnKind.Set:
-                    var from = stored.Kind == ColumnKind.Enum ? enums : labelSets;
-                    var labels = new List<string>();
-                    var labelSet = sets.NameOf(labelCollations());
-                    for (var count = from.Packed(); labels.Count < count;)
+                    if (isMariaDb)
                     {
-                        labels.Add(await sets.DecodeAsync(labelSet, from.Take(from.Packed()), cancellation));
+                        nextCollation();
                     }
 
+                    const int PointShape = 1;
+                    if (shapes.Packed() == PointShape)
+                    {
+                        column = column with { Kind = ColumnKind.Point };
+                    }
+
+                    break;
+                case ColumnKind.Enum or ColumnKind.Set:
+                    var labelReader = stored.Kind == ColumnKind.Enum ? enums : labelSets;
+                    var labelCharacterSet = sets.NameOf(nextLabelCollation());
+                    var labels = await ReadLabelsAsync(labelReader, sets, labelCharacterSet, cancellation);
                     column = column with { Labels = labels };
                     break;
             }
@@ -98,7 +156,23 @@ internal sealed class TableMap
             columns.Add(column);
         }
 
-        return new TableDefinition(columns, [.. Numbers(Part.Key).Concat(Numbers(Part.KeyWithPrefixes).Where((_, i) => i % 2 == 0))]);
+        // A key with prefixes is listed as pairs of column index and prefix length.
+        var key = Numbers(Part.Key);
+        key.AddRange(Numbers(Part.KeyWithPrefixes).Where((_, i) => i % 2 == 0));
+        return new TableDefinition(columns, key);
+    }
+
+    private static async Task<List<string>> ReadLabelsAsync(
+        ByteReader reader, CharacterSets sets, string characterSet, CancellationToken cancellation)
+    {
+        var count = reader.Packed();
+        var labels = new List<string>();
+        while (labels.Count < count)
+        {
+            labels.Add(await sets.DecodeAsync(characterSet, reader.Take(reader.Packed()), cancellation));
+        }
+
+        return labels;
     }
 
     private ByteReader Read(Part part) => new(_fields.GetValueOrDefault((byte)part));
@@ -118,11 +192,11 @@ internal sealed class TableMap
     /// <summary>
     /// Gives the collation of one column after the other. The server lists all, or the usual one and then pairs of index and exception.
     /// </summary>
-    private Func<int> Collations(Part usual, Part each)
+    private Func<int> Collations(Part defaultPart, Part perColumnPart)
     {
-        var all = Read(each);
+        var all = Read(perColumnPart);
         var next = 0;
-        if (Numbers(usual) is not [var common, .. var rest])
+        if (Numbers(defaultPart) is not [var common, .. var rest])
         {
             return () => (int)all.Packed();
         }
@@ -131,38 +205,49 @@ internal sealed class TableMap
         return () => exceptions.GetValueOrDefault(next++, common);
     }
 
-    private static StoredColumn ReadColumn(TableName table, byte type, ByteReader details) => type switch
+    private static StoredColumn ReadColumn(TableName table, WireType type, ByteReader details) => type switch
     {
-        1 => new(ColumnKind.TinyInt, 1),
-        2 => new(ColumnKind.SmallInt, 2),
-        9 => new(ColumnKind.MediumInt, 3),
-        3 => new(ColumnKind.Int, 4),
-        8 => new(ColumnKind.BigInt, 8),
-        4 => new(ColumnKind.Float, details.Byte()),
-        5 => new(ColumnKind.Double, details.Byte()),
-        246 => new(ColumnKind.Decimal, details.Byte(), details.Byte()),
-        13 => new(ColumnKind.Year),
-        16 => new(ColumnKind.Bit, details.Byte() + (8 * details.Byte())),
-        10 or 14 => new(ColumnKind.Date),
-        17 => new(ColumnKind.Timestamp, details.Byte()),
-        18 => new(ColumnKind.DateTime, details.Byte()),
-        19 => new(ColumnKind.Time, details.Byte()),
-        15 or 141 => new(ColumnKind.Binary, details.Little(2) > 255 ? 2 : 1, IsCompressed: type == 141),
-        252 or 140 => new(ColumnKind.Binary, details.Byte(), IsCompressed: type == 140),
-        254 => ReadFixed(details.Byte(), details.Byte()),
-        242 => new(ColumnKind.Vector, details.Byte()),
-        245 => new(ColumnKind.Json, details.Byte()),
-        20 => ReadArray(details),
-        255 => new(ColumnKind.Geometry, details.Byte()),
-        7 or 11 or 12 => throw new ConnectException(
+        WireType.Tiny => new(ColumnKind.TinyInt, 1),
+        WireType.Short => new(ColumnKind.SmallInt, 2),
+        WireType.Int24 => new(ColumnKind.MediumInt, 3),
+        WireType.Long => new(ColumnKind.Int, 4),
+        WireType.LongLong => new(ColumnKind.BigInt, 8),
+        WireType.Float => new(ColumnKind.Float, details.Byte()),
+        WireType.Double => new(ColumnKind.Double, details.Byte()),
+        WireType.NewDecimal => new(ColumnKind.Decimal, Size: details.Byte(), Scale: details.Byte()),
+        WireType.Year => new(ColumnKind.Year),
+        WireType.Bit => new(ColumnKind.Bit, details.Byte() + (8 * details.Byte())),
+        WireType.Date or WireType.NewDate => new(ColumnKind.Date),
+        WireType.Timestamp2 => new(ColumnKind.Timestamp, details.Byte()),
+        WireType.DateTime2 => new(ColumnKind.DateTime, details.Byte()),
+        WireType.Time2 => new(ColumnKind.Time, details.Byte()),
+        WireType.Varchar => new(ColumnKind.Binary, GetLengthBytes(details.Little(2))),
+        WireType.CompressedVarchar => new(ColumnKind.Binary, GetLengthBytes(details.Little(2)), IsCompressed: true),
+        WireType.Blob => new(ColumnKind.Binary, details.Byte()),
+        WireType.CompressedBlob => new(ColumnKind.Binary, details.Byte(), IsCompressed: true),
+        WireType.String => ReadFixed(type: details.Byte(), size: details.Byte()),
+        WireType.Vector => new(ColumnKind.Vector, details.Byte()),
+        WireType.Json => new(ColumnKind.Json, details.Byte()),
+        WireType.TypedArray => ReadArray(details),
+        WireType.Geometry => new(ColumnKind.Geometry, details.Byte()),
+        WireType.Timestamp or WireType.Time or WireType.DateTime => throw new ConnectException(
             $"{table} stores times in the format from before MySQL 5.6, whose size the log does not tell. ALTER TABLE {table} FORCE converts them."),
-        _ => throw new ConnectException($"{table} has a column of the type {type}, which is not supported."),
+        _ => throw new ConnectException($"{table} has a column of the type {(byte)type}, which is not supported."),
     };
+
+    private static int GetLengthBytes(long maxLength) => maxLength > byte.MaxValue ? 2 : 1;
 
     /// <summary>The hidden column of MySQL's multi-valued index is stored as JSON. The type of its elements follows, with their details.</summary>
     private static StoredColumn ReadArray(ByteReader details)
     {
-        details.Take(details.Byte() switch { 15 => 3, 246 => 2, 17 or 18 or 19 => 1, _ => 0 });
+        var elementDetailBytes = (WireType)details.Byte() switch
+        {
+            WireType.Varchar => 3,
+            WireType.NewDecimal => 2,
+            WireType.Timestamp2 or WireType.DateTime2 or WireType.Time2 => 1,
+            _ => 0,
+        };
+        details.Take(elementDetailBytes);
         return new(ColumnKind.Json, 4);
     }
 
@@ -170,11 +255,11 @@ internal sealed class TableMap
     private static StoredColumn ReadFixed(byte type, byte size)
     {
         var bytes = size | (((type & 0x30) ^ 0x30) << 4);
-        return type switch
+        return (WireType)type switch
         {
-            247 => new(ColumnKind.Enum, size),
-            248 => new(ColumnKind.Set, size),
-            _ => new(ColumnKind.Binary, bytes > 255 ? 2 : 1, Padded: bytes),
+            WireType.Enum => new(ColumnKind.Enum, size),
+            WireType.Set => new(ColumnKind.Set, size),
+            _ => new(ColumnKind.Binary, GetLengthBytes(bytes), Padded: bytes),
         };
     }
 }

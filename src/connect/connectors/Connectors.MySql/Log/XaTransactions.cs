@@ -16,12 +16,12 @@ internal sealed class XaTransactions(Server server, Session session)
     public async IAsyncEnumerable<LogEvent> ResolveAsync(IAsyncEnumerable<LogEvent> events, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var tracker = new Tracker(_prepared, MaxBufferedBytes);
-        await foreach (var logged in events.WithCancellation(cancellation))
+        await foreach (var logEvent in events.WithCancellation(cancellation))
         {
-            var isHeldBack = tracker.Track(logged, out var committedXid);
+            var isHeldBack = tracker.Track(logEvent, out var committedXid);
             if (committedXid is not null)
             {
-                var prepared = _prepared.GetValueOrDefault(committedXid) ?? await SearchAsync(committedXid, logged.End, cancellation);
+                var prepared = _prepared.GetValueOrDefault(committedXid) ?? await SearchAsync(committedXid, logEvent.End, cancellation);
                 _prepared.Remove(committedXid);
                 await foreach (var change in prepared.Events?.ToAsyncEnumerable() ?? ReadAgainAsync(prepared.Start, cancellation))
                 {
@@ -31,21 +31,24 @@ internal sealed class XaTransactions(Server server, Session session)
 
             if (!isHeldBack)
             {
-                yield return logged;
+                yield return logEvent;
             }
         }
     }
 
     private async IAsyncEnumerable<LogEvent> ReadAgainAsync(BinlogPosition start, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        await foreach (var logged in LogReader.ReadAsync(server, start, null, 0, cancellation).SkipWhile(logged => !logged.IsGtid).Skip(1))
+        var eventsAfterGtid = LogReader.ReadAsync(server, start, gtids: null, serverId: 0, cancellation)
+            .SkipWhile(logEvent => !logEvent.IsGtid)
+            .Skip(1);
+        await foreach (var logEvent in eventsAfterGtid)
         {
-            if (logged.Type == EventType.XaPrepare)
+            if (logEvent.Type == EventType.XaPrepare)
             {
                 yield break;
             }
 
-            yield return logged;
+            yield return logEvent;
         }
 
         throw new IOException($"The server has stopped sending the XA transaction at {start}.");
@@ -55,14 +58,16 @@ internal sealed class XaTransactions(Server server, Session session)
     private async Task<Prepared> SearchAsync(string xid, BinlogPosition commit, CancellationToken cancellation)
     {
         var files = await session.QueryAsync("SHOW BINARY LOGS", cancellation);
-        foreach (var start in files.Select(row => new BinlogPosition(row[0]!, 4)).Where(start => start.IsBefore(commit)).Reverse())
+        var fileStarts = files.Select(row => new BinlogPosition(row[0]!, 4)).Where(start => start.IsBefore(commit));
+        foreach (var start in fileStarts.Reverse())
         {
             var open = new Dictionary<string, Prepared>();
             var tracker = new Tracker(open, maxBytes: 0);
-            await foreach (var logged in LogReader.ReadAsync(server, start, null, 0, cancellation)
-                .TakeWhile(logged => logged.End.File == start.File && logged.End.IsBefore(commit)))
+            var events = LogReader.ReadAsync(server, start, gtids: null, serverId: 0, cancellation)
+                .TakeWhile(logEvent => logEvent.End.File == start.File && logEvent.End.IsBefore(commit));
+            await foreach (var logEvent in events)
             {
-                tracker.Track(logged, out var committedXid);
+                tracker.Track(logEvent, out var committedXid);
                 open.Remove(committedXid ?? "");
             }
 
@@ -100,23 +105,23 @@ internal sealed class XaTransactions(Server server, Session session)
 
         /// <param name="committedXid">The transaction that this event commits. The caller removes it from the table.</param>
         /// <returns>Whether the event is part of a prepare.</returns>
-        public bool Track(LogEvent logged, out string? committedXid)
+        public bool Track(LogEvent logEvent, out string? committedXid)
         {
-            var statement = logged.IsStatement ? Statement.Read(logged) : null;
+            var statement = logEvent.IsStatement ? Statement.Read(logEvent) : null;
             committedXid = statement?.Kind == StatementKind.CommitXa ? statement.Xid : null;
-            if (logged.IsGtid)
+            if (logEvent.IsGtid)
             {
-                _start = logged.End with { Position = logged.Start };
-                _open = logged.HasMariaDbFlag(MariaDbGtidFlags.PreparedXa) ? Begin() : null;
+                _start = logEvent.End with { Position = logEvent.Start };
+                _open = logEvent.HasMariaDbFlag(MariaDbGtidFlags.PreparedXa) ? Begin() : null;
                 return false;
             }
 
-            if (logged.Type == EventType.XaPrepare && _open is not null)
+            if (logEvent.Type == EventType.XaPrepare && _open is not null)
             {
                 prepared[_xid] = _open;
                 _open = null;
                 // The first byte marks MySQL's XA COMMIT ... ONE PHASE.
-                committedXid = logged.Body.Span[0] == 1 ? _xid : null;
+                committedXid = logEvent.Body.Span[0] == 1 ? _xid : null;
                 return false;
             }
 
@@ -135,9 +140,13 @@ internal sealed class XaTransactions(Server server, Session session)
 
             if (_open is not null)
             {
-                _open.Bytes += logged.Body.Length;
-                _open.Events = _open.Bytes <= _freeBytes ? _open.Events : null;
-                _open.Events?.Add(logged);
+                _open.Bytes += logEvent.Body.Length;
+                if (_open.Bytes > _freeBytes)
+                {
+                    _open.Events = null;
+                }
+
+                _open.Events?.Add(logEvent);
             }
 
             return _open is not null;

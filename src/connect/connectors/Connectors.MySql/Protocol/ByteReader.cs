@@ -37,7 +37,12 @@ internal sealed class ByteReader(ReadOnlyMemory<byte> bytes)
     }
 
     /// <summary>A little-endian number in two's complement.</summary>
-    public long Signed(int length) => Little(length) << (64 - (8 * length)) >> (64 - (8 * length));
+    public long Signed(int length)
+    {
+        // The right shift extends the sign.
+        var unusedBits = 64 - (8 * length);
+        return (Little(length) << unusedBits) >> unusedBits;
+    }
 
     public long Big(int length)
     {

@@ -31,11 +31,11 @@ internal sealed class Encryption
             Options.CertificateChainPolicy.CustomTrustStore.AddRange(roots);
         }
 
-        if (Load(config, MySqlConfig.KeyStore, MySqlConfig.KeySecret) is { } own)
+        if (Load(config, MySqlConfig.KeyStore, MySqlConfig.KeySecret) is { } keyStore)
         {
-            var certificate = own.FirstOrDefault(candidate => candidate.HasPrivateKey)
+            var certificate = keyStore.FirstOrDefault(candidate => candidate.HasPrivateKey)
                 ?? throw new ConfigException($"{MySqlConfig.KeyStore} has no private key: it must be a PKCS #12 file.");
-            Options.ClientCertificateContext = SslStreamCertificateContext.Create(certificate, own, offline: true);
+            Options.ClientCertificateContext = SslStreamCertificateContext.Create(certificate, keyStore, offline: true);
         }
     }
 
@@ -54,9 +54,9 @@ internal sealed class Encryption
 
         try
         {
-            var found = new X509Certificate2Collection();
-            found.ImportFromPemFile(path);
-            return found.Count > 0 ? found : X509CertificateLoader.LoadPkcs12CollectionFromFile(path, config.Find(secret));
+            var certificates = new X509Certificate2Collection();
+            certificates.ImportFromPemFile(path);
+            return certificates.Count > 0 ? certificates : X509CertificateLoader.LoadPkcs12CollectionFromFile(path, config.Find(secret));
         }
         catch (Exception e) when (e is CryptographicException or IOException or UnauthorizedAccessException)
         {

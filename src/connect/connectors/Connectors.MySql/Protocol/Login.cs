@@ -15,56 +15,89 @@ internal sealed class Login(string user, string password, Encryption encryption)
     private const int Tls = 0x800;
     private const byte Utf8Mb4 = 45;
     private const int NonceBytes = 20;
+    private const byte ProtocolVersion = 10;
+
+    // The first byte of a server's response.
+    private const byte Ok = 0;
+    private const byte MoreData = 1;
+    private const byte AuthSwitch = 0xFE;
+
+    // The messages of caching_sha2_password.
+    private const byte RequestPublicKey = 2;
+    private const byte FastAuthSuccess = 3;
+    private const byte FullAuthRequired = 4;
 
     public async Task RunAsync(Packets packets, CancellationToken cancellation)
     {
-        var greeting = new ByteReader(await packets.ReadAsync(cancellation));
-        if (greeting.Byte() != 10)
-        {
-            throw new InvalidDataException("The greeting is not that of MySQL or MariaDB.");
-        }
-
-        greeting.Terminated();
-        greeting.Take(4);
-        var first = greeting.Take(9)[..8];
-        var hasTls = (greeting.Little(2) & Tls) != 0;
-        greeting.Take(16);
-        byte[] nonce = [.. first.Span, .. greeting.Take(13).Span[..12]];
-        var plugin = greeting.Terminated() == Sha2 ? Sha2 : Native;
+        var (hasTls, nonce, plugin) = ReadGreeting(new ByteReader(await packets.ReadAsync(cancellation)));
         if (encryption.IsRequired && !hasTls)
         {
             throw new ConnectException($"The server has no TLS, which {MySqlConfig.SslMode} demands.");
         }
 
         var usesTls = hasTls && encryption.IsWanted;
+        var capabilities = usesTls ? Capabilities | Tls : Capabilities;
+        var reserved = new byte[23];
         byte[] head =
-            [.. BitConverter.GetBytes(Capabilities | (usesTls ? Tls : 0)), .. BitConverter.GetBytes(Packets.MaxBytes), Utf8Mb4, .. new byte[23]];
+            [.. BitConverter.GetBytes(capabilities), .. BitConverter.GetBytes(Packets.MaxBytes), Utf8Mb4, .. reserved];
         if (usesTls)
         {
             await packets.SendAsync(head, cancellation);
             await packets.EncryptAsync(encryption.Options, cancellation);
         }
 
-        var proof = Prove(plugin, nonce);
-        await packets.SendAsync((byte[])[.. head, .. Terminated(user), (byte)proof.Length, .. proof, .. Terminated(plugin)], cancellation);
-        while (await packets.ReadAsync(cancellation) is var response and not [0, ..])
+        var proof = ScramblePassword(plugin, nonce);
+        byte[] handshake = [.. head, .. Terminated(user), (byte)proof.Length, .. proof, .. Terminated(plugin)];
+        await packets.SendAsync(handshake, cancellation);
+        await CompleteAuthenticationAsync(packets, nonce, cancellation);
+    }
+
+    private static (bool HasTls, byte[] Nonce, string Plugin) ReadGreeting(ByteReader greeting)
+    {
+        if (greeting.Byte() != ProtocolVersion)
         {
+            throw new InvalidDataException("The greeting is not that of MySQL or MariaDB.");
+        }
+
+        greeting.Terminated(); // The server's version.
+        greeting.Take(4); // The connection id.
+        var nonceStart = greeting.Take(9)[..8];
+        var hasTls = (greeting.Little(2) & Tls) != 0;
+        greeting.Take(16); // Character set, status, more capabilities, nonce length and reserved bytes.
+        var nonceEnd = greeting.Take(13)[..12];
+        var plugin = greeting.Terminated() == Sha2 ? Sha2 : Native;
+        return (hasTls, [.. nonceStart.Span, .. nonceEnd.Span], plugin);
+    }
+
+    private async Task CompleteAuthenticationAsync(Packets packets, byte[] nonce, CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var response = await packets.ReadAsync(cancellation);
             switch (response)
             {
-                case [0xFE, ..]:
-                    var change = new ByteReader(response.AsMemory(1));
-                    var name = change.Terminated();
-                    plugin = name is Native or Sha2
-                        ? name
-                        : throw new ConnectException($"The user {user} logs in with {name}. Only {Native} and {Sha2} are supported.");
-                    nonce = change.Take(NonceBytes).ToArray();
-                    await packets.SendAsync(Prove(plugin, nonce), cancellation);
+                case [Ok, ..]:
+                    return;
+                case [AuthSwitch, ..]:
+                    var request = new ByteReader(response.AsMemory(1));
+                    var plugin = request.Terminated();
+                    if (plugin is not (Native or Sha2))
+                    {
+                        throw new ConnectException(
+                            $"The user {user} logs in with {plugin}. Only {Native} and {Sha2} are supported.");
+                    }
+
+                    nonce = request.Take(NonceBytes).ToArray();
+                    await packets.SendAsync(ScramblePassword(plugin, nonce), cancellation);
                     break;
-                case [1, 3]:
+                case [MoreData, FastAuthSuccess]:
                     // The server's cache knows the password. Its result follows.
                     break;
-                case [1, 4]:
-                    await packets.SendAsync(packets.IsEncrypted ? Terminated(password) : await SealAsync(packets, nonce, cancellation), cancellation);
+                case [MoreData, FullAuthRequired] when packets.IsEncrypted:
+                    await packets.SendAsync(Terminated(password), cancellation);
+                    break;
+                case [MoreData, FullAuthRequired]:
+                    await packets.SendAsync(await SealAsync(packets, nonce, cancellation), cancellation);
                     break;
                 default:
                     throw new InvalidDataException("The server's response to the login is unknown.");
@@ -77,20 +110,31 @@ internal sealed class Login(string user, string password, Encryption encryption)
     private static byte[] Xor(byte[] bytes, byte[] key) => [.. bytes.Select((value, i) => (byte)(value ^ key[i % key.Length]))];
 
     [SuppressMessage("Security", "CA5350", Justification = "The protocol prescribes SHA-1 for mysql_native_password.")]
-    private byte[] Prove(string plugin, byte[] nonce)
+    private byte[] ScramblePassword(string plugin, byte[] nonce)
     {
         var secret = Encoding.UTF8.GetBytes(password);
-        return secret.Length == 0 ? []
-            : plugin == Native ? Xor(SHA1.HashData(secret), SHA1.HashData([.. nonce, .. SHA1.HashData(SHA1.HashData(secret))]))
-            : Xor(SHA256.HashData(secret), SHA256.HashData([.. SHA256.HashData(SHA256.HashData(secret)), .. nonce]));
+        if (secret.Length == 0)
+        {
+            return [];
+        }
+
+        if (plugin == Native)
+        {
+            var sha1 = SHA1.HashData(secret);
+            return Xor(sha1, SHA1.HashData([.. nonce, .. SHA1.HashData(sha1)]));
+        }
+
+        var sha256 = SHA256.HashData(secret);
+        return Xor(sha256, SHA256.HashData([.. SHA256.HashData(sha256), .. nonce]));
     }
 
     /// <summary>Encrypts the password with the server's public key, for a connection without TLS.</summary>
     private async Task<byte[]> SealAsync(Packets packets, byte[] nonce, CancellationToken cancellation)
     {
-        await packets.SendAsync((byte[])[2], cancellation);
+        await packets.SendAsync((byte[])[RequestPublicKey], cancellation);
         using var key = RSA.Create();
-        key.ImportFromPem(Encoding.ASCII.GetString((await packets.ReadAsync(cancellation)).AsSpan(1)));
+        var response = await packets.ReadAsync(cancellation);
+        key.ImportFromPem(Encoding.ASCII.GetString(response.AsSpan(1)));
         return key.Encrypt(Xor(Terminated(password), nonce), RSAEncryptionPadding.OaepSHA1);
     }
 }

@@ -11,6 +11,8 @@ internal sealed class Packets(Stream stream) : IAsyncDisposable
     public const int MaxBytes = 1 << 30;
 
     private const int Full = 0xFFFFFF;
+    private const byte ErrorMarker = 0xFF;
+    private const byte EofMarker = 0xFE;
 
     private readonly byte[] _header = new byte[4];
     private Stream _stream = stream;
@@ -22,7 +24,8 @@ internal sealed class Packets(Stream stream) : IAsyncDisposable
     public async Task EncryptAsync(SslClientAuthenticationOptions options, CancellationToken cancellation)
     {
         var encrypted = new SslStream(_stream);
-        _input = _stream = encrypted;
+        _stream = encrypted;
+        _input = encrypted;
         await encrypted.AuthenticateAsClientAsync(options, cancellation);
     }
 
@@ -48,7 +51,7 @@ internal sealed class Packets(Stream stream) : IAsyncDisposable
             await _input.ReadExactlyAsync(payload.AsMemory(payload.Length - length), cancellation);
         }
         while (length == Full);
-        if (payload is [0xFF, ..])
+        if (payload is [ErrorMarker, ..])
         {
             throw ServerException.Read(payload);
         }
@@ -57,7 +60,7 @@ internal sealed class Packets(Stream stream) : IAsyncDisposable
     }
 
     /// <summary>Whether a packet ends a list of columns, rows or events.</summary>
-    public static bool IsEnd(byte[] packet) => packet is [0xFE, ..] and { Length: < 9 };
+    public static bool IsEnd(byte[] packet) => packet is [EofMarker, ..] and { Length: < 9 };
 
     public Task SendCommandAsync(byte[] payload, CancellationToken cancellation)
     {

@@ -21,8 +21,8 @@ internal sealed class Server(ConfigValues config)
 
     public async Task<Session> OpenAsync(CancellationToken cancellation)
     {
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(_timeout);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(_timeout);
         var socket = SocketOptions.CreateWithoutDelay();
         try
         {
@@ -30,11 +30,11 @@ internal sealed class Server(ConfigValues config)
             socket.TryEnableKeepAlive();
             socket.TrySetOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 60);
             socket.TrySetOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 10);
-            await socket.ConnectAsync(_host, _port, limit.Token);
+            await socket.ConnectAsync(_host, _port, timeout.Token);
             var session = new Session(new Packets(new NetworkStream(socket, ownsSocket: true)));
-            await _login.RunAsync(session.Packets, limit.Token);
+            await _login.RunAsync(session.Packets, timeout.Token);
             session.Packets.Buffer();
-            await session.QueryAsync(Setup, limit.Token);
+            await session.QueryAsync(Setup, timeout.Token);
             return session;
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)

@@ -11,8 +11,19 @@ internal sealed class ServerException(int code, string message) : Exception($"{m
     public const int RightMissing = 1227;
     public const int AccessDenied = 1045;
 
+    private const int TooManyConnections = 1040;
+    private const int ServerShutdown = 1053;
     private const int UnknownColumn = 1054;
+    private const int FirstNetworkError = 1158;
+    private const int LastNetworkError = 1161;
+    private const int TooManyUserConnections = 1203;
+    private const int Deadlock = 1213;
     private const int LogUnreadable = 1236;
+    private const int QueryInterrupted = 1317;
+    private const int TableDefinitionChanged = 1412;
+    private const int ConnectionKilled = 1927;
+    private const int IdleTimeout = 4031;
+    private const int MariaDbDuplicateServerId = 4052;
 
     public int Code { get; } = code;
 
@@ -23,19 +34,31 @@ internal sealed class ServerException(int code, string message) : Exception($"{m
     /// Whether another try may work: too many connections, a shutdown, a network failure, a lock, a killed session, a table that was changed
     /// during the snapshot.
     /// </summary>
-    public bool IsTransient =>
-        IsDuplicateServerId || Code is 1040 or 1053 or UnknownColumn or UnknownTable or (>= 1158 and <= 1161) or 1203 or LockTimeout
-            or 1213 or 1317 or 1412 or 1927 or 4031;
+    public bool IsTransient => Code switch
+    {
+        TooManyConnections or TooManyUserConnections or ServerShutdown => true,
+        >= FirstNetworkError and <= LastNetworkError => true,
+        LockTimeout or Deadlock => true,
+        QueryInterrupted or ConnectionKilled or IdleTimeout => true,
+        UnknownColumn or UnknownTable or TableDefinitionChanged => true,
+        _ => IsDuplicateServerId,
+    };
 
     /// <summary>Another reader has connected with the same server id. MySQL has no code of its own for that.</summary>
-    private bool IsDuplicateServerId => Code == 4052 || (Code == LogUnreadable && Message.Contains("same server_", StringComparison.Ordinal));
+    private bool IsDuplicateServerId =>
+        Code == MariaDbDuplicateServerId
+        || (Code == LogUnreadable && Message.Contains("same server_", StringComparison.Ordinal));
 
     public static ServerException Read(ReadOnlyMemory<byte> packet)
     {
         var reader = new ByteReader(packet[1..]);
         var code = (int)reader.Little(2);
         // "#" and five letters are the SQL state.
-        reader.Take(reader.Rest.Span is [(byte)'#', ..] ? 6 : 0);
+        if (reader.Rest.Span is [(byte)'#', ..])
+        {
+            reader.Take(6);
+        }
+
         return new ServerException(code, reader.Terminated());
     }
 }

@@ -25,24 +25,33 @@ internal sealed class Session(Packets packets) : IAsyncDisposable
         string statement, Func<int, ReadOnlyMemory<byte>, string?> decode, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await packets.SendCommandAsync([Query, .. Encoding.UTF8.GetBytes(statement)], cancellation);
-        if (new ByteReader(await packets.ReadAsync(cancellation)).Packed() <= 0)
+        var header = new ByteReader(await packets.ReadAsync(cancellation));
+        var hasResultSet = header.Packed() > 0;
+        if (!hasResultSet)
         {
             yield break;
         }
 
-        var count = 0;
+        var columnCount = 0;
         while (!Packets.IsEnd(await packets.ReadAsync(cancellation)))
         {
-            count++;
+            columnCount++;
         }
 
-        while (await packets.ReadAsync(cancellation) is var packet && !Packets.IsEnd(packet))
+        while (true)
         {
-            var reader = new ByteReader(packet);
-            var values = new string?[count];
-            for (var i = 0; i < count; i++)
+            var packet = await packets.ReadAsync(cancellation);
+            if (Packets.IsEnd(packet))
             {
-                values[i] = reader.Packed() is var length and >= 0 ? decode(i, reader.Take(length)) : null;
+                yield break;
+            }
+
+            var reader = new ByteReader(packet);
+            var values = new string?[columnCount];
+            for (var i = 0; i < columnCount; i++)
+            {
+                var length = reader.Packed();
+                values[i] = length >= 0 ? decode(i, reader.Take(length)) : null;
             }
 
             yield return values;
@@ -53,9 +62,9 @@ internal sealed class Session(Packets packets) : IAsyncDisposable
     {
         try
         {
-            // Without a farewell, the server logs a warning about an aborted connection.
-            using var limit = new CancellationTokenSource(TimeSpan.FromSeconds(1));
-            await packets.SendCommandAsync([Quit], limit.Token);
+            // Without COM_QUIT, the server logs a warning about an aborted connection.
+            using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(1));
+            await packets.SendCommandAsync([Quit], timeout.Token);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or NotSupportedException)
         {

@@ -17,9 +17,9 @@ internal sealed class CharacterSets(Session session, IReadOnlyDictionary<int, st
     public static async Task<CharacterSets> LoadAsync(Session session, CancellationToken cancellation)
     {
         // Since MariaDB 10.10, a collation may have one id for each character set. A separate view lists these ids.
-        const string Usual = "SELECT ID, CHARACTER_SET_NAME FROM information_schema.COLLATIONS WHERE ID IS NOT NULL";
+        const string CollationsSql = "SELECT ID, CHARACTER_SET_NAME FROM information_schema.COLLATIONS WHERE ID IS NOT NULL";
         var rows = await session.QueryAsync(
-            $"{Usual} /*M!101001 UNION SELECT ID, CHARACTER_SET_NAME FROM information_schema.COLLATION_CHARACTER_SET_APPLICABILITY */", cancellation);
+            $"{CollationsSql} /*M!101001 UNION SELECT ID, CHARACTER_SET_NAME FROM information_schema.COLLATION_CHARACTER_SET_APPLICABILITY */", cancellation);
         return new CharacterSets(session, rows.ToDictionary(row => int.Parse(row[0]!, CultureInfo.InvariantCulture), row => row[1]!));
     }
 
@@ -38,15 +38,22 @@ internal sealed class CharacterSets(Session session, IReadOnlyDictionary<int, st
             not "swe7" when Ascii.IsValid(bytes.Span) => Encoding.ASCII,
             _ => null,
         };
-        return encoding?.GetString(bytes.Span)
-            ?? await RequestAsync($"CONVERT(CONVERT(x'{Convert.ToHexString(bytes.Span)}' USING {Session.Quote(set)}) USING utf8mb4)", cancellation);
+        if (encoding is not null)
+        {
+            return encoding.GetString(bytes.Span);
+        }
+
+        var hex = Convert.ToHexString(bytes.Span);
+        return await RequestAsync($"CONVERT(CONVERT(x'{hex}' USING {Session.Quote(set)}) USING utf8mb4)", cancellation);
     }
 
     /// <summary>An address as MariaDB abbreviates it.</summary>
     public Task<string> DecodeInet6Async(byte[] bytes, CancellationToken cancellation) =>
         RequestAsync($"CAST(x'{Convert.ToHexString(bytes)}' AS INET6)", cancellation);
 
-    private async Task<string> RequestAsync(string expression, CancellationToken cancellation) =>
-        (await session.QueryAsync($"SELECT {expression}", cancellation))[0][0]
-            ?? throw new InvalidDataException("A text is not valid in the character set of its column.");
+    private async Task<string> RequestAsync(string expression, CancellationToken cancellation)
+    {
+        var rows = await session.QueryAsync($"SELECT {expression}", cancellation);
+        return rows[0][0] ?? throw new InvalidDataException("A text is not valid in the character set of its column.");
+    }
 }

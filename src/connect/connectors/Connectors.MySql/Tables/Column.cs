@@ -81,9 +81,24 @@ internal sealed record Column(string Name, ColumnKind Kind, bool IsOptional)
     };
 
     /// <summary>Whether a value is no day of the calendar. Depending on its SQL mode, the server keeps a month or day 0, or a 30 February.</summary>
-    public bool IsInvalidDate(string text) =>
-        Kind is ColumnKind.Date or ColumnKind.DateTime or ColumnKind.Timestamp && text.Length >= 10
-        && (text.AsSpan(5, 2) is "00" || text.AsSpan(8, 2) is "00" || (text.AsSpan(8, 2) is "29" or "30" or "31" && !IsDay(text[..10])));
+    public bool IsInvalidDate(string text)
+    {
+        // The text starts with yyyy-MM-dd.
+        const int DateLength = 10;
+        if (Kind is not (ColumnKind.Date or ColumnKind.DateTime or ColumnKind.Timestamp) || text.Length < DateLength)
+        {
+            return false;
+        }
+
+        var month = text.AsSpan(5, 2);
+        var day = text.AsSpan(8, 2);
+        if (month is "00" || day is "00")
+        {
+            return true;
+        }
+
+        return day is "29" or "30" or "31" && !IsDay(text[..DateLength]);
+    }
 
     private static bool IsDay(string date) => WideTime.TryParse(date, out _, out _);
 }
