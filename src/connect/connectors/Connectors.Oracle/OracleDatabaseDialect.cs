@@ -111,9 +111,7 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
     public override ColumnType? Classify(TypeName type) => type.Name switch
     {
         "number" or "float" or "decimal" or "int16" or "int32" or "int64" or "single" or "double" =>
-            type is { First: { } precision, Second: > -FreeScale and < FreeScale and { } scale }
-                ? new ColumnType(ColumnKind.Decimal, precision, scale)
-                : new ColumnType(ColumnKind.Decimal, 0, FreeScale),
+            ClassifyNumber(type),
         "binary_float" or "binaryfloat" => ColumnKind.Float32,
         "binary_double" or "binarydouble" => ColumnKind.Float64,
         "date" => ColumnKind.Timestamp,
@@ -133,7 +131,8 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
         ColumnKind.Int64 => "NUMBER(19,0)",
         ColumnKind.Float32 => "BINARY_FLOAT",
         ColumnKind.Float64 => "BINARY_DOUBLE",
-        ColumnKind.Decimal => type.Precision == 0 ? "NUMBER" : string.Create(CultureInfo.InvariantCulture, $"NUMBER(38,{type.Scale})"),
+        ColumnKind.Decimal when type.Precision == 0 => "NUMBER",
+        ColumnKind.Decimal => string.Create(CultureInfo.InvariantCulture, $"NUMBER(38,{type.Scale})"),
         ColumnKind.String => isKey ? "VARCHAR2(500 CHAR)" : "VARCHAR2(4000 CHAR)",
         ColumnKind.Bytes => isKey ? "RAW(1000)" : "BLOB",
         ColumnKind.Date => "DATE",
@@ -167,9 +166,13 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
     public override void SetValue(DbParameter parameter, object? value, TypeName type, ColumnKind kind)
     {
         var oracle = (OracleParameter)parameter;
-        if (value is null or float or double or BigDecimal)
+        if (value is BigDecimal number)
         {
-            oracle.Value = value is BigDecimal number ? TextOf(number, type) : value ?? DBNull.Value;
+            oracle.Value = TextOf(number, type);
+        }
+        else if (value is null or float or double)
+        {
+            oracle.Value = value ?? DBNull.Value;
         }
         else if (value is WideTime { FitsDateTime: true, Clamped: var utc } && kind == ColumnKind.Moment)
         {
@@ -179,7 +182,8 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
         }
         else
         {
-            base.SetValue(oracle, value is "" or byte[] { Length: 0 } ? null : value, type, kind);
+            var isEmpty = value is "" or byte[] { Length: 0 };
+            base.SetValue(oracle, isEmpty ? null : value, type, kind);
         }
 
         oracle.OracleDbType = (kind, type.Name) switch
@@ -216,20 +220,37 @@ public sealed class OracleDatabaseDialect : DatabaseDialect
 
     public override bool IsMissingTable(DbException error) => error is OracleException { Number: NoSuchTable };
 
-    /// <exception cref="DataException">Oracle would round the number without a word.</exception>
+    private static ColumnType ClassifyNumber(TypeName type)
+    {
+        if (type is { First: { } precision, Second: { } scale } && scale is > -FreeScale and < FreeScale)
+        {
+            return new ColumnType(ColumnKind.Decimal, precision, scale);
+        }
+
+        return new ColumnType(ColumnKind.Decimal, 0, FreeScale);
+    }
+
+    /// <exception cref="DataException">Oracle would silently round the number.</exception>
     private static string TextOf(BigDecimal number, TypeName type)
     {
         // A NUMBER has 20 pairs of digits, aligned at the decimal point. It is at least 1E-130, and below 1E126.
         var parts = number.ToString().TrimStart('-').Split('.');
         var fraction = parts.ElementAtOrDefault(1) ?? "";
         var digits = new string('0', parts[0].Length % 2) + parts[0] + fraction + new string('0', fraction.Length % 2);
-        if (type is { Name: "float", First: { } bits } && Math.Ceiling(bits * DigitsPerBit) is var max && digits.Trim('0').Length > max)
+        if (type is { Name: "float", First: { } bits })
         {
-            throw new DataException(string.Create(CultureInfo.InvariantCulture, $"Oracle would round it to {max} digits."));
+            var maxDigits = Math.Ceiling(bits * DigitsPerBit);
+            if (digits.Trim('0').Length > maxDigits)
+            {
+                throw new DataException(
+                    string.Create(CultureInfo.InvariantCulture, $"Oracle would round it to {maxDigits} digits."));
+            }
         }
 
+        // Pairs of zeros become blanks, so that trimming removes those at both ends.
         var pairs = digits.Chunk(2).Select(pair => pair is ['0', '0'] ? ' ' : 'x');
-        if (string.Concat(pairs).Trim().Length > 20 || fraction.Length > 130 || parts[0].Length > 126)
+        var significantPairs = string.Concat(pairs).Trim().Length;
+        if (significantPairs > 20 || fraction.Length > 130 || parts[0].Length > 126)
         {
             throw new DataException("Oracle has no number with so many digits.");
         }

@@ -16,19 +16,27 @@ internal sealed partial record ThinUrl(string DataSource, string? User, string? 
             throw new ConfigException("The connection URL must look like jdbc:oracle:thin:@//host:1521/service or jdbc:oracle:thin:@host:1521:SID.");
         }
 
-        // The provider reads services, descriptors and aliases itself, but has no short form for a SID.
-        var address = parts["address"].Value.Trim();
-        var source = WithSid().Match(address) is { Success: true, Groups: var place }
-            ? $"(DESCRIPTION=(ADDRESS=(PROTOCOL=TCP)(HOST={place["host"].Value.Trim('[', ']')})(PORT={place["port"]}))"
-                + $"(CONNECT_DATA=(SID={place["sid"]})))"
-            : address.StartsWith("//", StringComparison.Ordinal) ? address[2..] : address;
-        return new ThinUrl(source, Optional("user"), Optional("password"));
+        var source = ToDataSource(parts["address"].Value.Trim());
+        return new ThinUrl(source, FindGroup("user"), FindGroup("password"));
 
-        string? Optional(string name) => parts[name].Length > 0 ? parts[name].Value : null;
+        string? FindGroup(string name) => parts[name].Length > 0 ? parts[name].Value : null;
     }
 
     /// <summary>Omits the password.</summary>
     public override string ToString() => DataSource;
+
+    private static string ToDataSource(string address)
+    {
+        // The provider reads services, descriptors and aliases itself, but has no short form for a SID.
+        if (WithSid().Match(address) is { Success: true, Groups: var parts })
+        {
+            var host = parts["host"].Value.Trim('[', ']');
+            return $"(DESCRIPTION=(ADDRESS=(PROTOCOL=TCP)(HOST={host})(PORT={parts["port"]}))"
+                + $"(CONNECT_DATA=(SID={parts["sid"]})))";
+        }
+
+        return address.StartsWith("//", StringComparison.Ordinal) ? address[2..] : address;
+    }
 
     [GeneratedRegex(
         """^(thin|oci|oci8):((?<user>[^/@]*)/("(?<password>[^"]*)"|(?<password>[^@]*)))?@(?<address>[^@]*[^@\s][^@]*)\z""",

@@ -22,6 +22,7 @@ internal static class CaptureConfig
     public const string StatusIntervalMs = "status.update.interval.ms";
 
     private const string Replication = "Replication";
+    private const int MaxSlotNameLength = 63;
 
     /// <summary>
     /// Debezium's settings that are ignored and reported in the status. Its other settings concern only its own queues and threads.
@@ -57,17 +58,14 @@ internal static class CaptureConfig
         new(Plugin, ConfigType.String, "How the server decodes its log.")
         {
             Default = "pgoutput", Group = Replication,
-            FindProblem = value => (string)value == "pgoutput" ? null : "Only pgoutput is supported: every server since PostgreSQL 10 has it",
+            FindProblem = FindPluginProblem,
         },
         new(
             Slot, ConfigType.String,
             "The replication slot. It is created where there is none, and keeps the log of the server until the connector has read it.")
         {
             Default = "debezium", Importance = ConfigImportance.High, Group = Replication,
-            FindProblem = value => ((string)value).All(letter => char.IsAsciiLetterLower(letter) || char.IsAsciiDigit(letter) || letter == '_')
-                    && ((string)value).Length is > 0 and < 64
-                ? null
-                : "Only lower-case letters, digits and underscores are allowed",
+            FindProblem = FindSlotNameProblem,
         },
         new(
             DropSlot, ConfigType.Boolean,
@@ -108,4 +106,15 @@ internal static class CaptureConfig
     ];
 
     public static IEnumerable<ConfigProblem> FindProblems(ConfigValues config) => ChangeConfig.FindProblems(config, SchemaInclude, SchemaExclude);
+
+    private static string? FindPluginProblem(object value) =>
+        (string)value == "pgoutput" ? null : "Only pgoutput is supported: every server since PostgreSQL 10 has it";
+
+    private static string? FindSlotNameProblem(object value)
+    {
+        var name = (string)value;
+        var isValid = name.Length is > 0 and <= MaxSlotNameLength
+            && name.All(letter => char.IsAsciiLetterLower(letter) || char.IsAsciiDigit(letter) || letter == '_');
+        return isValid ? null : "Only lower-case letters, digits and underscores are allowed";
+    }
 }

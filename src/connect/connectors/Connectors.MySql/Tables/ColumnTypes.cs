@@ -7,6 +7,9 @@ internal sealed class ColumnTypes(MySqlSettings settings, CaptureWarnings warnin
 {
     private const int SridBytes = 4;
 
+    /// <summary>The byte order and the geometry type.</summary>
+    private const int WkbHeaderBytes = 5;
+
     private static readonly Schema Geometry =
         Schema.OfStruct("io.debezium.data.geometry.Geometry", new Field("wkb", Schema.Bytes), new Field("srid", Schema.Int32.Optional())) with
         {
@@ -25,7 +28,9 @@ internal sealed class ColumnTypes(MySqlSettings settings, CaptureWarnings warnin
 
     private ColumnType Of(TableName table, Column column)
     {
-        return column.Kind is ColumnKind.Date or ColumnKind.DateTime or ColumnKind.Timestamp ? Of(column) with { IsNull = IsInvalid } : Of(column);
+        var type = Of(column);
+        var hasDate = column.Kind is ColumnKind.Date or ColumnKind.DateTime or ColumnKind.Timestamp;
+        return hasDate ? type with { IsNull = IsInvalid } : type;
 
         bool IsInvalid(string date)
         {
@@ -52,9 +57,7 @@ internal sealed class ColumnTypes(MySqlSettings settings, CaptureWarnings warnin
         (ColumnKind.Decimal, _) => Decimal(column.Scale, column.Length, WithoutZeroFill),
         (ColumnKind.Year, _) => Whole(Named(Schema.Int32, "io.debezium.time.Year")),
         (ColumnKind.Bit, _) when column.Length == 1 => new(Schema.Boolean, text => text != "00", false),
-        (ColumnKind.Bit, _) => new(
-            Named(Schema.Bytes, "io.debezium.data.Bits", ("length", column.Length.ToString(CultureInfo.InvariantCulture))),
-            text => Enumerable.Reverse(Convert.FromHexString(text)).ToArray(), Array.Empty<byte>()),
+        (ColumnKind.Bit, _) => CreateBitsType(column.Length),
         (ColumnKind.Date, _) => OrEpoch(Time("date", 0), "1970-01-01"),
         (ColumnKind.Time, _) => Time("time", column.Length),
         (ColumnKind.DateTime, _) => OrEpoch(Time("timestamp", column.Length), "1970-01-01 00:00:00"),
@@ -65,14 +68,29 @@ internal sealed class ColumnTypes(MySqlSettings settings, CaptureWarnings warnin
         (ColumnKind.Binary, _) => Binary(Convert.FromHexString),
         (ColumnKind.Json, _) => Text(Named(Schema.String, "io.debezium.data.Json")),
         (ColumnKind.Uuid, _) => Text(Named(Schema.String, "io.debezium.data.Uuid")),
-        (ColumnKind.Vector, _) => new(
-            Named(Schema.OfArray(Schema.Float32), "io.debezium.data.FloatVector"),
-            text => Convert.FromHexString(text).Chunk(sizeof(float)).Select(bytes => (object?)BitConverter.ToSingle(bytes)).ToArray(),
-            Array.Empty<object?>()),
+        (ColumnKind.Vector, _) => CreateVectorType(),
         (ColumnKind.Point, _) => new(Point, text => ReadShape(Point, text), PointOf(0, 0)),
         (ColumnKind.Geometry, _) => new(Geometry, text => ReadShape(Geometry, text), new Struct(Geometry) { ["wkb"] = Array.Empty<byte>() }),
         _ => Text(Schema.String),
     };
+
+    private static ColumnType CreateBitsType(int length)
+    {
+        var lengthParameter = ("length", length.ToString(CultureInfo.InvariantCulture));
+        var schema = Named(Schema.Bytes, "io.debezium.data.Bits", lengthParameter);
+        return new ColumnType(schema, ReadBits, Array.Empty<byte>());
+
+        static byte[] ReadBits(string hex) => [.. Enumerable.Reverse(Convert.FromHexString(hex))];
+    }
+
+    private static ColumnType CreateVectorType()
+    {
+        var schema = Named(Schema.OfArray(Schema.Float32), "io.debezium.data.FloatVector");
+        return new ColumnType(schema, ReadVector, Array.Empty<object?>());
+
+        static object?[] ReadVector(string hex) =>
+            [.. Convert.FromHexString(hex).Chunk(sizeof(float)).Select(bytes => (object?)BitConverter.ToSingle(bytes))];
+    }
 
     private static ColumnType Whole(Schema schema) => new(schema, text => int.Parse(text, CultureInfo.InvariantCulture), 0);
 
@@ -104,10 +122,13 @@ internal sealed class ColumnTypes(MySqlSettings settings, CaptureWarnings warnin
     private static Struct ReadShape(Schema schema, string text)
     {
         var bytes = Convert.FromHexString(text);
-        var shape = new Struct(schema) { ["wkb"] = bytes[SridBytes..], ["srid"] = BitConverter.ToInt32(bytes) is var srid and not 0 ? srid : null };
+        var shape = new Struct(schema) { ["wkb"] = bytes[SridBytes..] };
+        var srid = BitConverter.ToInt32(bytes);
+        shape["srid"] = srid == 0 ? null : srid;
         if (ReferenceEquals(schema, Point))
         {
-            (shape["x"], shape["y"]) = (BitConverter.ToDouble(bytes, SridBytes + 5), BitConverter.ToDouble(bytes, SridBytes + 13));
+            shape["x"] = BitConverter.ToDouble(bytes, SridBytes + WkbHeaderBytes);
+            shape["y"] = BitConverter.ToDouble(bytes, SridBytes + WkbHeaderBytes + sizeof(double));
         }
 
         return shape;

@@ -20,23 +20,32 @@ internal sealed class LoggedTable(
         var values = new string?[Width];
         for (var i = 0; i < Width; i++)
         {
-            if ((nulls.Span[i / 8] & (1 << (i % 8))) == 0)
+            var isNull = (nulls.Span[i / 8] & (1 << (i % 8))) != 0;
+            if (isNull)
             {
-                var column = i < columns.Count ? columns[i] : new Column("", stored[i].Kind, IsOptional: true) { Scale = stored[i].Scale };
-                if (column.Kind < ColumnKind.Binary)
-                {
-                    values[i] = Read(reader, stored[i].Size, column);
-                }
-                else
-                {
-                    var bytes = reader.Take(reader.Little(stored[i].Size));
-                    values[i] = i < columns.Count ? await DecodeAsync(bytes, stored[i], column, cancellation) : null;
-                }
+                continue;
+            }
+
+            var isHidden = i >= columns.Count;
+            var column = isHidden ? CreateHiddenColumn(stored[i]) : columns[i];
+            if (column.Kind < ColumnKind.Binary)
+            {
+                values[i] = Read(reader, stored[i].Size, column);
+                continue;
+            }
+
+            var bytes = reader.Take(reader.Little(stored[i].Size));
+            if (!isHidden)
+            {
+                values[i] = await DecodeAsync(bytes, stored[i], column, cancellation);
             }
         }
 
         return values;
     }
+
+    private static Column CreateHiddenColumn(StoredColumn form) =>
+        new("", form.Kind, IsOptional: true) { Scale = form.Scale };
 
     private string Read(ByteReader reader, int size, Column column) => column.Kind switch
     {
@@ -45,40 +54,53 @@ internal sealed class LoggedTable(
         ColumnKind.Float => ((double)BitConverter.ToSingle(reader.Take(size).Span)).ToString("R", CultureInfo.InvariantCulture),
         ColumnKind.Double => BitConverter.ToDouble(reader.Take(size).Span).ToString("R", CultureInfo.InvariantCulture),
         ColumnKind.Decimal => StoredValues.Decimal(reader, size, column.Scale),
-        ColumnKind.Year => reader.Byte() is var year and not 0 ? $"{1900 + year}" : "0",
+        ColumnKind.Year => FormatYear(reader.Byte()),
         ColumnKind.Bit => Convert.ToHexString(reader.Take((size + 7) / 8).Span),
         ColumnKind.Date => StoredValues.Date(reader.Little(3)),
         ColumnKind.Time => StoredValues.Time(reader, size),
         ColumnKind.DateTime => StoredValues.DateAndTime(reader, size),
         ColumnKind.Timestamp => StoredValues.Timestamp(reader, size),
-        // The number 0 is what the server stores for an invalid value.
-        ColumnKind.Enum => reader.Little(size) is var number and not 0 ? LabelOf(column, (int)number - 1) : "",
+        ColumnKind.Enum => FormatEnum(column, reader.Little(size)),
         _ => LabelsOf(column, reader.Little(size)),
     };
 
     private async ValueTask<string> DecodeAsync(ReadOnlyMemory<byte> bytes, StoredColumn form, Column column, CancellationToken cancellation)
     {
-        bytes = form.IsCompressed ? LogEvent.Inflate(bytes, isColumn: true) : bytes;
+        if (form.IsCompressed)
+        {
+            bytes = LogEvent.Inflate(bytes, isColumn: true);
+        }
+
         return column.Kind switch
         {
             ColumnKind.Text => await sets.DecodeAsync(column.CharacterSet, bytes, cancellation),
             ColumnKind.Json => BinaryJson.ToText(bytes),
-            ColumnKind.Uuid => new Guid(Padded(), bigEndian: true).ToString(),
-            ColumnKind.Inet4 => string.Join('.', Padded()),
-            ColumnKind.Inet6 => await sets.DecodeInet6Async(Padded(), cancellation),
+            ColumnKind.Uuid => new Guid(RestorePadding(), bigEndian: true).ToString(),
+            ColumnKind.Inet4 => string.Join('.', RestorePadding()),
+            ColumnKind.Inet6 => await sets.DecodeInet6Async(RestorePadding(), cancellation),
             _ => Convert.ToHexString(bytes.Span).PadRight(2 * form.Padded, '0'),
         };
 
-        byte[] Padded() => [.. bytes.Span, .. new byte[form.Padded - bytes.Length]];
+        byte[] RestorePadding() => [.. bytes.Span, .. new byte[form.Padded - bytes.Length]];
     }
 
+    private static string FormatYear(byte year) => year == 0 ? "0" : $"{1900 + year}";
+
+    /// <summary>The server stores the number 0 for an invalid value.</summary>
+    private string FormatEnum(Column column, long number) => number == 0 ? "" : LabelOf(column, (int)number - 1);
+
     /// <summary>The server writes no comma after an empty label that comes first.</summary>
-    private string LabelsOf(Column column, long bits) => string.Join(
-        ',', Enumerable.Range(0, 64).Where(bit => ((bits >> bit) & 1) != 0).Select(bit => LabelOf(column, bit)).SkipWhile(label => label == ""));
+    private string LabelsOf(Column column, long bits)
+    {
+        var setBits = Enumerable.Range(0, 64).Where(bit => ((bits >> bit) & 1) != 0);
+        var labels = setBits.Select(bit => LabelOf(column, bit));
+        return string.Join(',', labels.SkipWhile(label => label == ""));
+    }
 
     private string LabelOf(Column column, int index)
     {
-        if (column.Labels.ElementAtOrDefault(index) is not { } label || (column.HasAmbiguousLabels && label.Contains('?', StringComparison.Ordinal)))
+        var label = column.Labels.ElementAtOrDefault(index);
+        if (label is null || (column.HasAmbiguousLabels && label.Contains('?', StringComparison.Ordinal)))
         {
             throw new MissedChangesException(
                 $"the server's catalog does not show label {index + 1} of {name}.{column.Name} for certain. {TableHistory.Advice}");

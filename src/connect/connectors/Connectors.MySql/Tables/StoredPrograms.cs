@@ -23,12 +23,8 @@ internal sealed class StoredPrograms(Session session)
             return direct.ToString();
         }
 
-        _programs ??=
-        [
-            .. (await session.QueryAsync(Query, cancellation)).Where(row => row[1] is not ("sys" or "mysql")).Select(
-                row => new Program(row[0]!, new TableName(row[1]!, row[2]!), string.IsNullOrEmpty(row[3]) ? null : new Statement(row[3]!, row[1]!)))
-        ];
-        var reached = _programs.FindAll(program => program.Kind == "routine" ? statement.Mentions(program.Name) : statement.Touches(program.Name));
+        _programs ??= await LoadProgramsAsync(cancellation);
+        var reached = _programs.FindAll(program => IsInvokedBy(program, statement));
         for (var i = 0; i < reached.Count; i++)
         {
             var (kind, name, body) = reached[i];
@@ -47,6 +43,28 @@ internal sealed class StoredPrograms(Session session)
         }
 
         return null;
+    }
+
+    private static bool IsInvokedBy(Program program, Statement statement) =>
+        program.Kind == "routine" ? statement.Mentions(program.Name) : statement.Touches(program.Name);
+
+    private async Task<List<Program>> LoadProgramsAsync(CancellationToken cancellation)
+    {
+        var programs = new List<Program>();
+        foreach (var row in await session.QueryAsync(Query, cancellation))
+        {
+            var name = new TableName(Database: row[1]!, Name: row[2]!);
+            if (name.Database is "sys" or "mysql")
+            {
+                continue;
+            }
+
+            var definition = row[3];
+            var body = string.IsNullOrEmpty(definition) ? null : new Statement(definition, name.Database);
+            programs.Add(new Program(Kind: row[0]!, name, body));
+        }
+
+        return programs;
     }
 
     /// <param name="Name">For a trigger, that of its table.</param>

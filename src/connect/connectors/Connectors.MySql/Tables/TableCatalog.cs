@@ -52,24 +52,10 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
             + "COALESCE(NUMERIC_SCALE, 0), CHARACTER_SET_NAME, COLUMN_DEFAULT, EXTRA, COLUMN_KEY, COLLATION_NAME "
             + $"FROM information_schema.COLUMNS {where} ORDER BY ORDINAL_POSITION",
             cancellation);
-        // 1 not unique, 2 name, 3 place in the index, 4 column, 5 direction, 7 length of a prefix, 10 type.
-        // Unlike the catalog, it keeps the server's order of the indexes.
-        var parts = await session.QueryAsync($"SHOW INDEX FROM {table.Quoted}", cancellation);
-        var indexes = parts.Where(row => row[1] == "0");
-        // Without a primary key, the server marks the columns of the first unique index that can take its place.
-        var marked = rows.Where(row => row[9] == "PRI").Select(row => row[0]).ToHashSet();
-        var key = indexes.GroupBy(row => row[2], row => row[4]).OrderBy(index => index.Key != "PRIMARY").FirstOrDefault(marked.SetEquals);
-        // MariaDB's index pads a CHAR with blanks, also where its comparisons do not. Each puts 'a' on another side of 'a\t'.
-        var hasUnpaddedChar = rows.Exists(
-            row => row is [_, "char", .., "PRI", { } collation] && collation.Contains("_nopad_", StringComparison.Ordinal));
-        return new TableDefinition(
-            [.. rows.Select(row => ColumnOf(table, row))], [.. key?.Select(name => rows.FindIndex(row => row[0] == name)) ?? []])
-        {
-            // MariaDB adds a hash for each long unique key, and MySQL the value of each expression in an index.
-            MaxHiddenColumns = isMariaDb ? indexes.Count(row => row[3] == "1" && row[10] == "HASH") : parts.Count(row => row[4] is null),
-            IsKeyOrdered = !hasUnpaddedChar && parts.Where(row => row[2] == key?.Key).ToList() is var own
-                && own.TrueForAll(row => row[5] == own[0][5] && row[7] is null && row[10] != "HASH"),
-        };
+        // Unlike the catalog, SHOW INDEX keeps the server's order of the indexes.
+        var indexRows = await session.QueryAsync($"SHOW INDEX FROM {table.Quoted}", cancellation);
+        return CreateDefinition(
+            table, rows.ConvertAll(row => new ColumnRow(row)), indexRows.ConvertAll(row => new IndexPart(row)));
     }
 
     /// <summary>Finds the given tables whose rows a cascading foreign key deletes or changes.</summary>
@@ -99,7 +85,8 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
     {
         try
         {
-            return Cascade().IsMatch((await session.QueryAsync($"SHOW CREATE TABLE {table.Quoted}", cancellation))[0][1]!);
+            var rows = await session.QueryAsync($"SHOW CREATE TABLE {table.Quoted}", cancellation);
+            return Cascade().IsMatch(rows[0][1]!);
         }
         catch (ServerException e) when (e.Code is ServerException.TableDenied)
         {
@@ -108,23 +95,67 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
         }
     }
 
-    private Column ColumnOf(TableName table, string?[] row)
+    private TableDefinition CreateDefinition(TableName table, List<ColumnRow> rows, List<IndexPart> indexParts)
     {
-        var kind = KindOf(row[1]!) ?? throw new ConnectException($"{table}.{row[0]} has the unsupported type {row[1]}.");
-        var declared = row[2]!;
-        var column = new Column(row[0]!, kind, row[3] == "YES")
+        // Without a primary key, the server marks the columns of the first unique index that can take its place.
+        var keyRows = rows.FindAll(row => row.IsKey);
+        var keyNames = keyRows.Select(row => row.Name).ToHashSet<string?>();
+        var keyIndex = indexParts
+            .Where(part => part.IsUnique)
+            .GroupBy(part => part.IndexName, part => part.ColumnName)
+            .OrderBy(index => index.Key != "PRIMARY")
+            .FirstOrDefault(keyNames.SetEquals);
+        var keyParts = indexParts.FindAll(part => part.IndexName == keyIndex?.Key);
+        var isSorted =
+            keyParts.TrueForAll(part => part.Direction == keyParts[0].Direction && !part.IsPrefix && !part.IsHash);
+
+        // MariaDB's index pads a CHAR with blanks, also where its comparisons do not. The two disagree on whether 'a'
+        // sorts before 'a\t'.
+        var hasUnpaddedChar = keyRows.Exists(
+            row => row.DataType == "char" && row.Collation?.Contains("_nopad_", StringComparison.Ordinal) == true);
+        var columns = rows.ConvertAll(row => ColumnOf(table, row));
+        var keyOrdinals = keyIndex?.Select(name => rows.FindIndex(row => row.Name == name)) ?? [];
+        return new TableDefinition(columns, [.. keyOrdinals])
+        {
+            MaxHiddenColumns = CountHiddenColumns(indexParts),
+            IsKeyOrdered = isSorted && !hasUnpaddedChar,
+        };
+    }
+
+    /// <summary>MariaDB adds a hash for each long unique key, and MySQL the value of each indexed expression.</summary>
+    private int CountHiddenColumns(List<IndexPart> indexParts)
+    {
+        if (isMariaDb)
+        {
+            return indexParts.Count(part => part.IsUnique && part.IsFirst && part.IsHash);
+        }
+
+        return indexParts.Count(part => part.ColumnName is null);
+    }
+
+    private Column ColumnOf(TableName table, ColumnRow row)
+    {
+        var kind = KindOf(row.DataType)
+            ?? throw new ConnectException($"{table}.{row.Name} has the unsupported type {row.DataType}.");
+        var declared = row.DeclaredType;
+        var column = new Column(row.Name, kind, row.IsNullable)
         {
             IsUnsigned = kind < ColumnKind.Year && declared.Contains("unsigned", StringComparison.Ordinal),
-            Length = declared == "year(2)" ? 2 : int.Parse(row[4]!, CultureInfo.InvariantCulture),
-            Scale = int.Parse(row[5]!, CultureInfo.InvariantCulture),
+            Length = declared == "year(2)" ? 2 : row.Precision,
+            Scale = row.Scale,
             IsWideFloat = kind == ColumnKind.Float && declared.Contains(',', StringComparison.Ordinal),
-            CharacterSet = row[6] ?? CharacterSets.Binary,
-            Collation = row[10],
+            CharacterSet = row.CharacterSet ?? CharacterSets.Binary,
+            Collation = row.Collation,
             Labels = [.. Quoted().Matches(declared).Select(match => Unquote(match.Value))],
-            HasAmbiguousLabels = row[6] is "utf8mb4" or "utf16" or "utf16le" or "utf32" or "gb18030",
+            HasAmbiguousLabels = row.CharacterSet is "utf8mb4" or "utf16" or "utf16le" or "utf32" or "gb18030",
         };
-        var value = row[7] is { } written ? DefaultOf(column, written, row[8] ?? "") : null;
-        return column with { Default = value is null || column.IsInvalidDate(value) ? null : value };
+        var defaultValue = row.Default is null ? null : DefaultOf(column, row.Default, row.Extra);
+        if (defaultValue is null || column.IsInvalidDate(defaultValue))
+        {
+            return column;
+        }
+
+        return column with { Default = defaultValue };
     }
 
     /// <summary>MariaDB writes a default as SQL does. MySQL writes the bare value, and marks expressions.</summary>
@@ -133,7 +164,7 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
         ColumnKind.DateTime or ColumnKind.Timestamp when written.StartsWith("current_timestamp", StringComparison.OrdinalIgnoreCase) =>
             "1970-01-01 00:00:00",
         ColumnKind.Year when column.Length == 2 => null,
-        ColumnKind.Bit when written is ['b', '\'', .. var bits, '\''] => $"{Convert.ToUInt64(bits, 2):X16}"[^((column.Length + 7) / 8 * 2)..],
+        ColumnKind.Bit when written is ['b', '\'', .. var bits, '\''] => ConvertBitsToHex(bits, column.Length),
         _ when column.IsBytes || extra.Contains("DEFAULT_GENERATED", StringComparison.Ordinal) => null,
         _ when !isMariaDb => written,
         _ when Quoted().Match(written).Length == written.Length => Unquote(written),
@@ -141,8 +172,23 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
         _ => null,
     };
 
-    private static string Unquote(string text) =>
-        Escape().Replace(text[1..^1], match => match.Value[1] switch { '0' => "\0", 'n' => "\n", 'r' => "\r", 'Z' => "\x1A", var same => $"{same}" });
+    private static string ConvertBitsToHex(string bits, int bitCount)
+    {
+        var byteCount = (bitCount + 7) / 8;
+        var hex = $"{Convert.ToUInt64(bits, 2):X16}";
+        return hex[^(byteCount * 2)..];
+    }
+
+    private static string Unquote(string text) => Escape().Replace(text[1..^1], Unescape);
+
+    private static string Unescape(Match escape) => escape.Value[1] switch
+    {
+        '0' => "\0",
+        'n' => "\n",
+        'r' => "\r",
+        'Z' => "\x1A",
+        var literal => $"{literal}",
+    };
 
     private static ColumnKind? KindOf(string type) => type switch
     {
@@ -161,4 +207,48 @@ internal sealed partial class TableCatalog(Session session, MySqlSettings settin
 
     [GeneratedRegex(" ON (DELETE|UPDATE) (CASCADE|SET NULL)")]
     private static partial Regex Cascade();
+
+    /// <summary>A row of the query for a table's columns.</summary>
+    private sealed class ColumnRow(string?[] values)
+    {
+        public string Name => values[0]!;
+
+        public string DataType => values[1]!;
+
+        public string DeclaredType => values[2]!;
+
+        public bool IsNullable => values[3] == "YES";
+
+        public int Precision => int.Parse(values[4]!, CultureInfo.InvariantCulture);
+
+        public int Scale => int.Parse(values[5]!, CultureInfo.InvariantCulture);
+
+        public string? CharacterSet => values[6];
+
+        public string? Default => values[7];
+
+        public string Extra => values[8] ?? "";
+
+        public bool IsKey => values[9] == "PRI";
+
+        public string? Collation => values[10];
+    }
+
+    /// <summary>A row of SHOW INDEX: one column or expression of an index.</summary>
+    private sealed class IndexPart(string?[] values)
+    {
+        public bool IsUnique => values[1] == "0";
+
+        public string? IndexName => values[2];
+
+        public bool IsFirst => values[3] == "1";
+
+        public string? ColumnName => values[4];
+
+        public string? Direction => values[5];
+
+        public bool IsPrefix => values[7] is not null;
+
+        public bool IsHash => values[10] == "HASH";
+    }
 }

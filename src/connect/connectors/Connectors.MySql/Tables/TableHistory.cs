@@ -59,12 +59,21 @@ internal sealed class TableHistory(
         _names.Add(name);
         if (!_known.TryGetValue(name, out var known))
         {
-            known = _known[name] = await RequestAsync(name, cancellation);
+            known = await RequestAsync(name, cancellation);
+            _known[name] = known;
         }
 
-        var definition = logged.HasNames
-            ? Complete(await logged.DefineAsync(sets, state.IsMariaDb, cancellation), logged, known.Definition)
-            : await CheckAsync(name, logged, known.Definition, at, known.AsOf, cancellation);
+        TableDefinition definition;
+        if (logged.HasNames)
+        {
+            var loggedDefinition = await logged.DefineAsync(sets, state.IsMariaDb, cancellation);
+            definition = Complete(loggedDefinition, logged, known.Definition);
+        }
+        else
+        {
+            definition = await CheckAsync(name, logged, known.Definition, at, known.AsOf, cancellation);
+        }
+
         var captured = types.Capture(name, definition, settings.SourceSchema);
         var table = new LoggedTable(name, captured, logged.Stored, definition.Columns, sets);
         _last[name] = (bytes, table);
@@ -72,9 +81,16 @@ internal sealed class TableHistory(
     }
 
     /// <summary>Describes a table for TRUNCATE. That record has no row, so any version of the columns will do.</summary>
-    public async Task<CapturedTable> CaptureAsync(TableName name, CancellationToken cancellation) =>
-        _last.GetValueOrDefault(name).Table?.Captured
-            ?? types.Capture(name, await _catalog.DescribeAsync(name, cancellation) ?? new TableDefinition([], []), settings.SourceSchema);
+    public async Task<CapturedTable> CaptureAsync(TableName name, CancellationToken cancellation)
+    {
+        if (_last.TryGetValue(name, out var last))
+        {
+            return last.Table.Captured;
+        }
+
+        var definition = await _catalog.DescribeAsync(name, cancellation) ?? new TableDefinition([], []);
+        return types.Capture(name, definition, settings.SourceSchema);
+    }
 
     private async Task RefreshAsync(List<TableName> tables, CancellationToken cancellation)
     {
@@ -89,22 +105,21 @@ internal sealed class TableHistory(
         }
     }
 
-    private async Task<(TableDefinition?, BinlogPosition)> RequestAsync(TableName table, CancellationToken cancellation) =>
-        (await _catalog.DescribeAsync(table, cancellation), (await state.FindEndAsync(session, cancellation)).Point);
+    private async Task<(TableDefinition?, BinlogPosition)> RequestAsync(TableName table, CancellationToken cancellation)
+    {
+        var definition = await _catalog.DescribeAsync(table, cancellation);
+        var end = await state.FindEndAsync(session, cancellation);
+        return (definition, end.Point);
+    }
 
     /// <summary>Adds what only the catalog knows: defaults, and the types that the log has as plain bytes or floats.</summary>
     private TableDefinition Complete(TableDefinition logged, TableMap map, TableDefinition? current)
     {
-        var columns = logged.Columns.Select((column, i) =>
-            current?.Columns.FirstOrDefault(candidate => candidate.Name == column.Name && candidate.Fits(map.Stored[i])) switch
-            {
-                { Kind: ColumnKind.Uuid or ColumnKind.Inet4 or ColumnKind.Inet6 or ColumnKind.Vector } now when column.Kind == ColumnKind.Binary =>
-                    column with { Kind = now.Kind, Default = now.Default },
-                { } now when now.Kind == column.Kind => column with { Default = now.Default, IsWideFloat = now.IsWideFloat },
-                _ => column,
-            }).ToList();
-        // At the end stand the hidden columns of MariaDB's long unique keys, and of MySQL's indexes on expressions.
-        while (columns[^1].Name.StartsWith(state.IsMariaDb ? "DB_ROW_HASH_" : "!hidden!", StringComparison.Ordinal)
+        var columns = logged.Columns.Select((column, i) => CompleteColumn(column, map.Stored[i], current)).ToList();
+
+        // The hidden columns of MariaDB's long unique keys, and of MySQL's indexes on expressions, come last.
+        var hiddenPrefix = state.IsMariaDb ? "DB_ROW_HASH_" : "!hidden!";
+        while (columns[^1].Name.StartsWith(hiddenPrefix, StringComparison.Ordinal)
             && current?.Columns.Any(column => column.Name == columns[^1].Name) != true)
         {
             columns.RemoveAt(columns.Count - 1);
@@ -113,31 +128,66 @@ internal sealed class TableHistory(
         return logged with { Columns = columns };
     }
 
+    private static Column CompleteColumn(Column column, StoredColumn stored, TableDefinition? current)
+    {
+        var inCatalog = current?.Columns.FirstOrDefault(other => other.Name == column.Name && other.Fits(stored));
+        if (inCatalog is null)
+        {
+            return column;
+        }
+
+        var isLoggedAsBytes =
+            inCatalog.Kind is ColumnKind.Uuid or ColumnKind.Inet4 or ColumnKind.Inet6 or ColumnKind.Vector;
+        if (isLoggedAsBytes && column.Kind == ColumnKind.Binary)
+        {
+            return column with { Kind = inCatalog.Kind, Default = inCatalog.Default };
+        }
+
+        if (inCatalog.Kind == column.Kind)
+        {
+            return column with { Default = inCatalog.Default, IsWideFloat = inCatalog.IsWideFloat };
+        }
+
+        return column;
+    }
+
     private async Task<TableDefinition> CheckAsync(
         TableName name, TableMap map, TableDefinition? current, BinlogPosition at, BinlogPosition asOf, CancellationToken cancellation)
     {
         await ScanAsync(at, asOf, cancellation);
         var index = _ahead.FindIndex(entry => !asOf.IsBefore(entry.End) && entry.Statement.Touches(name));
-        var reason = index >= 0
-                ? $"the table was changed later, before {_ahead[index].End}"
-            : current is null ? "the table is gone, or the user may not read it"
-            : map.Stored.Count < current.Columns.Count || map.Stored.Count > current.Columns.Count + current.MaxHiddenColumns
-                || current.Columns.Where((column, i) => !column.Fits(map.Stored[i])).Any()
-                ? "they differ from those that the server shows to the user"
-            : null;
-        if (reason is not null)
+        if (index >= 0)
         {
-            throw new MissedChangesException($"the columns of {name} at {at} cannot be known: {reason}. {Advice}");
+            throw CreateError($"the table was changed later, before {_ahead[index].End}");
         }
 
-        return current!;
+        if (current is null)
+        {
+            throw CreateError("the table is gone, or the user may not read it");
+        }
+
+        var extraColumns = map.Stored.Count - current.Columns.Count;
+        var hasExpectedWidth = extraColumns >= 0 && extraColumns <= current.MaxHiddenColumns;
+        if (!hasExpectedWidth || current.Columns.Where((column, i) => !column.Fits(map.Stored[i])).Any())
+        {
+            throw CreateError("they differ from those that the server shows to the user");
+        }
+
+        return current;
+
+        MissedChangesException CreateError(string reason) =>
+            new($"the columns of {name} at {at} cannot be known: {reason}. {Advice}");
     }
 
     /// <summary>Reads ahead on another connection. No part of the log is scanned twice.</summary>
     private async Task ScanAsync(BinlogPosition from, BinlogPosition to, CancellationToken cancellation)
     {
         _ahead.RemoveAll(entry => !from.IsBefore(entry.End));
-        from = _scanned is { } scanned && from.IsBefore(scanned) ? scanned : from;
+        if (_scanned is { } scanned && from.IsBefore(scanned))
+        {
+            from = scanned;
+        }
+
         _scanned = await LogReader.ScanAsync(server, from, to, StatementKind.Definition, _ahead, cancellation);
     }
 }

@@ -12,16 +12,21 @@ internal static class TableRows
     {
         await session.QueryAsync("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ", cancellation);
         // A limit that is set for applications would abort every long snapshot.
-        await session.QueryAsync(state.IsMariaDb ? "SET max_statement_time = 0" : "SET max_execution_time = 0", cancellation);
+        var removeTimeLimit = state.IsMariaDb ? "SET max_statement_time = 0" : "SET max_execution_time = 0";
+        await session.QueryAsync(removeTimeLimit, cancellation);
     }
 
     /// <param name="clauses">What follows the table's name in the query.</param>
     public static IAsyncEnumerable<SnapshotRow> ReadAsync(
-        Session session, CapturedTable table, IReadOnlyList<Column> columns, string clauses, CancellationToken cancellation) =>
-        session.ReadAsync(
-            $"SELECT {string.Join(", ", columns.Select(Select))} FROM {new TableName(table.SchemaName, table.Name).Quoted} {clauses}",
-            (i, bytes) => columns[i].IsBytes ? Convert.ToHexString(bytes.Span) : Encoding.UTF8.GetString(bytes.Span),
-            cancellation).Select(values => new SnapshotRow(table, values));
+        Session session, CapturedTable table, IReadOnlyList<Column> columns, string clauses, CancellationToken cancellation)
+    {
+        var name = new TableName(table.SchemaName, table.Name);
+        var query = $"SELECT {string.Join(", ", columns.Select(Select))} FROM {name.Quoted} {clauses}";
+        return session.ReadAsync(query, DecodeValue, cancellation).Select(values => new SnapshotRow(table, values));
+
+        string DecodeValue(int index, ReadOnlyMemory<byte> bytes) =>
+            columns[index].IsBytes ? Convert.ToHexString(bytes.Span) : Encoding.UTF8.GetString(bytes.Span);
+    }
 
     private static string Select(Column column) => (column.Kind, Session.Quote(column.Name)) switch
     {

@@ -56,7 +56,8 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
             if (await PrepareAsync(connection, cancellation))
             {
                 var snapshot = new Snapshot(server, settings, _catalog, _envelope, context, progress);
-                var tables = await snapshot.ListAsync(connection, HasChanges ? settings.Publication : null, _isRepeated, cancellation);
+                var publication = HasChanges ? settings.Publication : null;
+                var tables = await snapshot.ListAsync(connection, publication, _isRepeated, cancellation);
                 // Store the snapshot's position first: the slot now belongs to this snapshot, and an older offset would hide missed changes.
                 yield return SourceRecord.OfOffset(Partition, _position!.ToOffset());
                 await foreach (var record in snapshot.ReadAsync(connection, tables, HasChanges, _position!, cancellation))
@@ -64,7 +65,9 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
                     yield return record;
                 }
 
-                (_hasSnapshot, _position) = (true, _behind ?? _position! with { IsComplete = true });
+                _hasSnapshot = true;
+                _position = _behind ?? _position! with { IsComplete = true };
+
                 // The slot had no reader during the snapshot. If another connector has advanced it, the server would silently omit those changes.
                 // Fail, so that the next poll detects the gap.
                 if (HasChanges && (await Slots.FindAsync(connection, settings.Slot, cancellation))?.Confirmed > _position!.Commit)
@@ -97,10 +100,22 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
         }
     }
 
-    public IReadOnlyDictionary<string, object?>? FindRest() =>
-        _replication is { LastReceivedLsn: var received } && _stream?.Advance((ulong)received) is { } rest && rest != _rest
-            ? (_rest = rest).ToOffset()
-            : null;
+    public IReadOnlyDictionary<string, object?>? FindRest()
+    {
+        if (_replication is not { LastReceivedLsn: var received })
+        {
+            return null;
+        }
+
+        var idlePosition = _stream?.Advance((ulong)received);
+        if (idlePosition is null || idlePosition == _rest)
+        {
+            return null;
+        }
+
+        _rest = idlePosition;
+        return idlePosition.ToOffset();
+    }
 
     public async Task RunAsync(string statement, CancellationToken cancellation)
     {
@@ -170,22 +185,12 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
                 $"The replication slot {settings.Slot} has another reader. Each connector needs a {CaptureConfig.Slot} of its own.");
         }
 
-        if (_position is { LeadsSlot: true } ours && slot?.Confirmed > ours.Commit
-            && await context.FindOffsetAsync(Partition, cancellation) is { Count: > 0 } stored && Position.Read(stored) is var newest
-            && newest.Commit > ours.Commit)
+        if (_position is { LeadsSlot: true } current && slot?.Confirmed > current.Commit)
         {
-            // Use the newer stored offset: an earlier run, on a node cut off from the others, has continued since this run started.
-            _position = newest;
+            await AdoptNewerStoredOffsetAsync(current, cancellation);
         }
 
-        var missed = IsBeginning ? null
-            : slot is null ? $"the replication slot {settings.Slot} is gone"
-            : slot.IsLost ? $"the server has removed a part of its log that the replication slot {settings.Slot} needs"
-            : _position!.Commit > end ? "the log of the server ends before them, as after a restored backup"
-            : _position.LeadsSlot && slot.Confirmed > _position.Commit
-                ? $"the replication slot {settings.Slot} has gone on without this connector: another one has read it, or it was recreated. "
-                    + $"Each connector needs a {CaptureConfig.Slot} of its own"
-            : null;
+        var missed = IsBeginning ? null : FindGap(slot, _position!, end);
         if (missed is not null && settings.Snapshot is not ("when_needed" or "always") && !settings.DropsSlot)
         {
             throw new ConnectException(
@@ -194,12 +199,25 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
         }
 
         // Debezium's slot may be ahead of its offset. There is nothing to read in between, so skip to the slot.
-        _position = missed is null && !IsBeginning ? _position!.Advance(slot!.Confirmed) with { LeadsSlot = true } : _position;
-        var reads = settings.Snapshot is not ("no_data" or "never")
-            && (IsBeginning || missed is not null || (settings.Snapshot == "always" && !_hasSnapshot));
+        if (missed is null && !IsBeginning)
+        {
+            _position = _position!.Advance(slot!.Confirmed) with { LeadsSlot = true };
+        }
+
+        var startsOver = IsBeginning || missed is not null;
+        var needsSnapshot = settings.Snapshot switch
+        {
+            "no_data" or "never" => false,
+            "always" => startsOver || !_hasSnapshot,
+            _ => startsOver,
+        };
         _start = slot?.Confirmed ?? 0;
-        // Forget the confirmed position of a log that is gone: the new log may be at a lower position.
-        _confirmed = missed is null ? _confirmed : 0;
+        if (missed is not null)
+        {
+            // Forget the confirmed position of a log that is gone: the new log may be at a lower position.
+            _confirmed = 0;
+        }
+
         if (slot is { IsLost: true })
         {
             await Slots.DropAsync(connection, settings.Slot, cancellation);
@@ -208,32 +226,79 @@ internal sealed class ChangeSource(Server server, CaptureSettings settings, ISou
 
         if (slot is null)
         {
-            // The snapshot that the slot exports stays valid only until this connection does something else.
-            await using var replication = await server.OpenReplicationAsync(cancellation);
-            var created = await replication.CreatePgOutputReplicationSlot(
-                settings.Slot, slotSnapshotInitMode: reads ? LogicalSlotSnapshotInitMode.Export : LogicalSlotSnapshotInitMode.NoExport,
-                cancellationToken: cancellation);
-            _start = (ulong)created.ConsistentPoint;
-            _position = new Position(_start, _start, IsSnapshot: reads, IsComplete: !reads);
-            if (reads)
-            {
-                await Snapshot.BeginAsync(connection, created.SnapshotName, cancellation);
-            }
+            await CreateSlotAsync(connection, needsSnapshot, cancellation);
         }
-        else if (reads || _position is null || missed is not null)
+        else if (needsSnapshot || _position is null || missed is not null)
         {
             // Replay the changes since the earlier position after the snapshot, so that rows deleted meanwhile are also deleted in the topics.
-            _behind = IsBeginning || missed is not null ? null : _position;
+            _behind = startsOver ? null : _position;
             _isRepeated = missed is null;
             var start = _behind?.Commit ?? slot.Confirmed;
-            _position = new Position(start, start, IsSnapshot: reads, IsComplete: !reads);
-            if (reads)
+            _position = new Position(start, start, IsSnapshot: needsSnapshot, IsComplete: !needsSnapshot);
+            if (needsSnapshot)
             {
                 await Snapshot.WaitForWritersAsync(connection, context, cancellation);
                 await Snapshot.BeginAsync(connection, null, cancellation);
             }
         }
 
-        return reads;
+        return needsSnapshot;
+    }
+
+    /// <summary>An earlier run, on a node cut off from the others, may have continued since this run started.</summary>
+    private async Task AdoptNewerStoredOffsetAsync(Position current, CancellationToken cancellation)
+    {
+        if (await context.FindOffsetAsync(Partition, cancellation) is not { Count: > 0 } offset)
+        {
+            return;
+        }
+
+        var stored = Position.Read(offset);
+        if (stored.Commit > current.Commit)
+        {
+            _position = stored;
+        }
+    }
+
+    /// <returns>Why the server cannot send all changes since a position; null if it can.</returns>
+    private string? FindGap(Slot? slot, Position from, ulong endOfLog)
+    {
+        if (slot is null)
+        {
+            return $"the replication slot {settings.Slot} is gone";
+        }
+
+        if (slot.IsLost)
+        {
+            return $"the server has removed a part of its log that the replication slot {settings.Slot} needs";
+        }
+
+        if (from.Commit > endOfLog)
+        {
+            return "the log of the server ends before them, as after a restored backup";
+        }
+
+        if (from.LeadsSlot && slot.Confirmed > from.Commit)
+        {
+            return $"the replication slot {settings.Slot} has gone on without this connector: another one has read it, or it was recreated. "
+                + $"Each connector needs a {CaptureConfig.Slot} of its own";
+        }
+
+        return null;
+    }
+
+    private async Task CreateSlotAsync(NpgsqlConnection connection, bool needsSnapshot, CancellationToken cancellation)
+    {
+        // The snapshot that the slot exports stays valid only until this connection does something else.
+        await using var replication = await server.OpenReplicationAsync(cancellation);
+        var mode = needsSnapshot ? LogicalSlotSnapshotInitMode.Export : LogicalSlotSnapshotInitMode.NoExport;
+        var created = await replication.CreatePgOutputReplicationSlot(
+            settings.Slot, slotSnapshotInitMode: mode, cancellationToken: cancellation);
+        _start = (ulong)created.ConsistentPoint;
+        _position = new Position(_start, _start, IsSnapshot: needsSnapshot, IsComplete: !needsSnapshot);
+        if (needsSnapshot)
+        {
+            await Snapshot.BeginAsync(connection, created.SnapshotName, cancellation);
+        }
     }
 }

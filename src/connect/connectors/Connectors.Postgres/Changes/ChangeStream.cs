@@ -39,14 +39,20 @@ internal sealed class ChangeStream(
     {
         lock (_lock)
         {
-            return _isWithinTransaction ? null : Position = Position.Advance(received);
+            if (_isWithinTransaction)
+            {
+                return null;
+            }
+
+            Position = Position.Advance(received);
+            return Position;
         }
     }
 
     public async IAsyncEnumerable<SourceRecord> ReadAsync(
         LogicalReplicationConnection connection, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var begin = 0u;
+        var xid = 0u;
         var timeUs = 0L;
         var options = new PgOutputReplicationOptions(settings.Publication, PgOutputProtocolVersion.V1);
         await using var largeValues = new LargeValues(server, context);
@@ -61,21 +67,17 @@ internal sealed class ChangeStream(
         }
 
         var start = new NpgsqlLogSequenceNumber(Position.Commit);
-        await foreach (var message in Ticks.AddAsync(
-            connection.StartReplication(new PgOutputReplicationSlot(settings.Slot), options, cancellation, start), () => incremental.Tick,
-            cancellation))
+        var slot = new PgOutputReplicationSlot(settings.Slot);
+        var messages = connection.StartReplication(slot, options, cancellation, start);
+        await foreach (var message in Ticks.AddAsync(messages, () => incremental.Tick, cancellation))
         {
             switch (message)
             {
                 case BeginMessage beginMessage:
                     SetWithinTransaction(true);
-                    begin = beginMessage.TransactionXid;
+                    xid = beginMessage.TransactionXid;
                     timeUs = (beginMessage.TransactionCommitTimestamp - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond;
-                    _count = 0;
-                    _transaction = new TransactionRecords(
-                        settings, envelope,
-                        string.Create(CultureInfo.InvariantCulture, $"{begin}:{(ulong)beginMessage.TransactionFinalLsn}"), timeUs);
-                    _resume = _resume?.Transaction == begin ? _resume : null;
+                    BeginTransaction(xid, (ulong)beginMessage.TransactionFinalLsn, timeUs);
                     break;
                 case CommitMessage commit:
                     Position = new Position((ulong)commit.TransactionEndLsn, (ulong)commit.TransactionEndLsn, TimeUs: timeUs);
@@ -85,7 +87,7 @@ internal sealed class ChangeStream(
                     }
 
                     _resume = null;
-                    chunks.RecordCommit(begin);
+                    chunks.RecordCommit(xid);
                     await largeValues.DisposeAsync();
                     SetWithinTransaction(false);
                     break;
@@ -102,24 +104,23 @@ internal sealed class ChangeStream(
                 case InsertMessage or UpdateMessage or DeleteMessage or TruncateMessage:
                     _count++;
                     OnSkippedTruncate(message);
-                    // Several rows may share one log position. An offset from Debezium does not say how many of them were read, so
-                    // they are all sent again.
-                    var isKnown = _resume is { } known && (known.Count is { } count ? _count <= count : (ulong)message.WalStart < known.Lsn);
-                    var next = new Position(Position.Commit, (ulong)message.WalStart, begin, _count, timeUs);
+                    var isDelivered = IsAlreadyDelivered(message);
+                    var next = new Position(Position.Commit, (ulong)message.WalStart, xid, _count, timeUs);
                     var changes = await RowChange.ReadAsync(message, Find, cancellation);
-                    foreach (var change in isKnown ? [] : changes)
+                    var newChanges = isDelivered ? [] : changes;
+                    foreach (var change in newChanges)
                     {
                         if (change.LacksValuesOfNewKey)
                         {
-                            await largeValues.CompleteAsync(change.Relation, change.Table, change.After!, begin, cancellation);
+                            await largeValues.CompleteAsync(change.Relation, change.Table, change.After!, xid, cancellation);
                         }
 
                         incremental.Apply(change.Table, change.Before, change.After);
                     }
 
                     // The records of a known change are made and dropped, so that the later ones have their right places in the transaction.
-                    var records = RecordsOf(changes, new Origin("false", begin, next.Lsn, Position.Commit, timeUs));
-                    if (isKnown)
+                    var records = RecordsOf(changes, new Origin("false", xid, next.Lsn, Position.Commit, timeUs));
+                    if (isDelivered)
                     {
                         break;
                     }
@@ -149,6 +150,34 @@ internal sealed class ChangeStream(
         }
     }
 
+    private void BeginTransaction(uint xid, ulong finalLsn, long timeUs)
+    {
+        _count = 0;
+        var id = string.Create(CultureInfo.InvariantCulture, $"{xid}:{finalLsn}");
+        _transaction = new TransactionRecords(settings, envelope, id, timeUs);
+        if (_resume?.Transaction != xid)
+        {
+            _resume = null;
+        }
+    }
+
+    private bool IsAlreadyDelivered(PgOutputReplicationMessage message)
+    {
+        if (_resume is null)
+        {
+            return false;
+        }
+
+        if (_resume.Count is { } deliveredCount)
+        {
+            return _count <= deliveredCount;
+        }
+
+        // Several rows may share one log position. An offset from Debezium does not say how many of them were read, so
+        // they are all sent again.
+        return (ulong)message.WalStart < _resume.Lsn;
+    }
+
     private void OnSkippedTruncate(PgOutputReplicationMessage message)
     {
         if (message is TruncateMessage truncate && settings.Skips("t"))
@@ -169,7 +198,14 @@ internal sealed class ChangeStream(
     private List<SourceRecord> RecordsOf(IReadOnlyList<RowChange> changes, Origin origin)
     {
         var offset = Position.ToOffset();
-        return [.. changes.SelectMany(change => change.ToRecords(_transaction, origin.ToSource(envelope, settings.Database, change.Table), offset))];
+        var records = new List<SourceRecord>();
+        foreach (var change in changes)
+        {
+            var source = origin.ToSource(envelope, settings.Database, change.Table);
+            records.AddRange(change.ToRecords(_transaction, source, offset));
+        }
+
+        return records;
     }
 
     /// <returns>Null for a table or a change that is left out.</returns>
