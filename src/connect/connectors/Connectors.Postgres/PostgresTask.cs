@@ -16,12 +16,17 @@ internal sealed partial class PostgresTask : ChangeTask
 
     public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
-        (_context, _settings) = (context, new CaptureSettings(config));
+        _settings = new CaptureSettings(config);
+        _context = context;
         var server = new Server(config, _settings.StatusInterval);
-        await StartAsync(
-            context, _settings,
-            offset => _source = new ChangeSource(server, _settings, context, Progress, offset is null ? null : Position.Read(offset)),
-            cancellation);
+        await StartAsync(context, _settings, CreateSource, cancellation);
+
+        ChangeSource CreateSource(IReadOnlyDictionary<string, object?>? offset)
+        {
+            var position = offset is null ? null : Position.Read(offset);
+            _source = new ChangeSource(server, _settings, context, Progress, position);
+            return _source;
+        }
     }
 
     public override ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)

@@ -79,12 +79,19 @@ internal sealed class Server(ConfigValues config, TimeSpan statusInterval)
     /// </param>
     public ConnectException Explain(Exception error, bool wasConnected)
     {
-        var reason = error is PostgresException { Hint: { } hint } ? $"{error.Message} {hint}"
-            : error.InnerException is { } inner ? $"{error.Message} {inner.Message}"
-            : error.Message;
-        return IsTransient(error) || (wasConnected && error is not PostgresException)
-            ? new RetriableException($"{Where} cannot be read: {reason}", error)
-            : new ConnectException($"{Where} refuses: {reason}", error);
+        var reason = error switch
+        {
+            PostgresException { Hint: { } hint } => $"{error.Message} {hint}",
+            { InnerException: { } inner } => $"{error.Message} {inner.Message}",
+            _ => error.Message,
+        };
+        var isBrokenStream = wasConnected && error is not PostgresException;
+        if (IsTransient(error) || isBrokenStream)
+        {
+            return new RetriableException($"{Where} cannot be read: {reason}", error);
+        }
+
+        return new ConnectException($"{Where} refuses: {reason}", error);
     }
 
     /// <summary>Whether an error is temporary. That includes 55006: the slot of a broken connection stays in use until the server notices.</summary>

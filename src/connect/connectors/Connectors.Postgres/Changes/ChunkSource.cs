@@ -42,7 +42,11 @@ internal sealed class ChunkSource(
     {
         lock (_lock)
         {
-            _commits.RemoveRange(0, _commits.Count == MaxCommits ? MaxCommits / 2 : 0);
+            if (_commits.Count == MaxCommits)
+            {
+                _commits.RemoveRange(0, MaxCommits / 2);
+            }
+
             _commits.Add(transaction);
         }
     }
@@ -61,8 +65,10 @@ internal sealed class ChunkSource(
 
             var visibility = await Visibility.ReadAsync(connection, cancellation);
             SeesAllCommits(visibility);
-            _barriers = tables.Select(BarrierKeyOf).Distinct().ToDictionary(key => key, key => _barriers.GetValueOrDefault(key, visibility.Next));
-            notes.Report([.. _listed.SelectMany(parts => parts).ExceptBy(_barriers.Keys, BarrierKeyOf).Select(table => $"{table}")]);
+            var barrierKeys = tables.Select(BarrierKeyOf).Distinct();
+            _barriers = barrierKeys.ToDictionary(key => key, key => _barriers.GetValueOrDefault(key, visibility.Next));
+            var removed = _listed.SelectMany(parts => parts).ExceptBy(_barriers.Keys, BarrierKeyOf);
+            notes.Report([.. removed.Select(table => $"{table}")]);
             _listed = tables.ToLookup(table => table.Oid);
             return tables;
         }
@@ -114,7 +120,8 @@ internal sealed class ChunkSource(
     private async IAsyncEnumerable<SnapshotRow> ReadRowsAsync(ChunkQuery query, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var stored = (StoredTable)query.Table;
-        var connection = _connection ??= await server.OpenAsync(cancellation);
+        _connection ??= await server.OpenAsync(cancellation);
+        var connection = _connection;
         await CheckLowWatermarkAsync(connection, stored, cancellation);
         await Slots.RunAsync(connection, Begin, cancellation);
         try
@@ -122,8 +129,8 @@ internal sealed class ChunkSource(
             await RowQuery.LockAsync(connection, stored, cancellation);
             var (table, columns) = await catalog.DescribeAsync(connection, stored, cancellation);
             var key = Column.KeyOf(columns);
-            if (!await IsStillThereAsync(connection, stored, cancellation)
-                || (stored.KeyOrder ?? "") != string.Join(',', key.Select(column => column.Signature)))
+            var hasSameKey = (stored.KeyOrder ?? "") == string.Join(',', key.Select(column => column.Signature));
+            if (!await IsStillThereAsync(connection, stored, cancellation) || !hasSameKey)
             {
                 throw new SnapshotDelayedException("the table has just been altered");
             }
@@ -161,7 +168,13 @@ internal sealed class ChunkSource(
             throw new SnapshotDelayedException($"the transaction {(uint)visibility.Oldest} must end first (backend_xid in pg_stat_activity)");
         }
 
-        if (!SeesAllCommits(visibility) && !await Visibility.WaitAsync(connection, SeesAllCommits, VisibilityTries, cancellation))
+        if (SeesAllCommits(visibility))
+        {
+            return;
+        }
+
+        var becameVisible = await Visibility.WaitAsync(connection, SeesAllCommits, VisibilityTries, cancellation);
+        if (!becameVisible)
         {
             throw new SnapshotDelayedException("queries do not see a committed transaction yet. It may be waiting for a synchronous standby");
         }
@@ -170,13 +183,16 @@ internal sealed class ChunkSource(
     /// <summary>Whether the names still belong to the tables that were listed.</summary>
     private static async Task<bool> IsStillThereAsync(NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
     {
+        const string Only = "ONLY ";
+        var name = table.From.StartsWith(Only, StringComparison.Ordinal) ? table.From[Only.Length..] : table.From;
         await using var command = new NpgsqlCommand($"SELECT to_regclass($1)::oid IN ('{table.Oid}', '{table.StorageOid}')", connection)
         {
-            Parameters = { new NpgsqlParameter { Value = table.From.StartsWith("ONLY ", StringComparison.Ordinal) ? table.From[5..] : table.From } }
+            Parameters = { new NpgsqlParameter { Value = name } }
         };
         return await command.ExecuteScalarAsync(cancellation) is true;
     }
 
+    /// <returns>Whether queries see all delivered commits.</returns>
     private bool SeesAllCommits(Visibility visibility)
     {
         lock (_lock)
@@ -201,9 +217,12 @@ internal sealed class ChunkSource(
 
     private static string BarrierKeyOf(StoredTable table) => $"{table.Id} {table}";
 
-    private static SnapshotDelayedException Delay(Exception error) =>
-        new(((error as PostgresException)?.MessageText ?? error.Message).TrimEnd('.'), error)
+    private static SnapshotDelayedException Delay(Exception error)
+    {
+        var message = (error as PostgresException)?.MessageText ?? error.Message;
+        return new SnapshotDelayedException(message.TrimEnd('.'), error)
         {
             NeedsUser = !Server.IsTransient(error) && !RowQuery.IsMissing(error)
         };
+    }
 }

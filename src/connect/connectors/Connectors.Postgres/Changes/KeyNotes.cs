@@ -9,15 +9,15 @@ internal sealed class KeyNotes(IPluginContext context)
 
     public void Report(IReadOnlyList<StoredTable> tables, bool hasChanges)
     {
-        var partial = tables.Where(table => table.UnsentKeyColumns is not null).ToList();
+        var withPartialKey = tables.Where(table => table.UnsentKeyColumns is not null).ToList();
         var deferrable = tables.Where(table => hasChanges && table.HasDeferrableKey && table.HasFullIdentity).ToList();
-        var lacksIdentity = hasChanges && partial.Exists(table => !table.HasFullIdentity);
+        var lacksIdentity = hasChanges && withPartialKey.Exists(table => !table.HasFullIdentity);
         var sentences = new List<string>();
-        if (partial.Count > 0)
+        if (withPartialKey.Count > 0)
         {
             sentences.Add(
                 "Records have no key where the server does not send all columns of the key, because they are generated or not published: "
-                + $"{Join(partial.Select(table => $"{table} ({table.UnsentKeyColumns})"))}.");
+                + $"{Join(withPartialKey.Select(table => $"{table} ({table.UnsentKeyColumns})"))}.");
         }
 
         if (lacksIdentity)

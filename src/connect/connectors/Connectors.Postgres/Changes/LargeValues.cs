@@ -67,28 +67,45 @@ internal sealed class LargeValues(Server server, IPluginContext context) : IAsyn
             return null;
         }
 
-        var today = await TableCatalog.FindColumnsAsync(connection, relation.RelationId, relation.Namespace, relation.RelationName, cancellation);
-        var key = Column.KeyOf(today);
+        var currentColumns = await TableCatalog.FindColumnsAsync(connection, relation.RelationId, relation.Namespace, relation.RelationName, cancellation);
+        var key = Column.KeyOf(currentColumns);
         var keyValues = table.KeyValuesOf(values);
         if (key.Count != keyValues.Length)
         {
             return "the table has another key by now";
         }
 
-        var missing = relation.Columns.Index().Where(sent => CapturedTable.IsUnavailable(values[sent.Index]))
-            .Select(sent => (sent.Index, Column: today.Find(column => column.Name == sent.Item.ColumnName && column.Type == sent.Item.DataTypeId)))
-            .ToList();
-        var found = missing.FindAll(wanted => wanted.Column is not null);
-        var query = new RowQuery(from, [.. found.Select(wanted => wanted.Column!)]).Where(key, "=", keyValues);
+        var valueIndexes = new List<int>();
+        var columnsToRead = new List<Column>();
+        var hasAlteredColumn = false;
+        foreach (var (index, sent) in relation.Columns.Index())
+        {
+            if (!CapturedTable.IsUnavailable(values[index]))
+            {
+                continue;
+            }
+
+            var current = currentColumns.Find(column => column.Name == sent.ColumnName && column.Type == sent.DataTypeId);
+            if (current is null)
+            {
+                hasAlteredColumn = true;
+                continue;
+            }
+
+            valueIndexes.Add(index);
+            columnsToRead.Add(current);
+        }
+
+        var query = new RowQuery(from, columnsToRead).Where(key, "=", keyValues);
         await foreach (var row in query.ReadAsync(connection, cancellation))
         {
-            foreach (var (wanted, value) in found.Zip(row))
+            foreach (var (index, value) in valueIndexes.Zip(row))
             {
-                values[wanted.Index] = value;
+                values[index] = value;
             }
         }
 
-        return found.Count < missing.Count ? "their column has been altered since" : null;
+        return hasAlteredColumn ? "their column has been altered since" : null;
     }
 
     private void Report(CapturedTable table, string reason) => context.ReportStatus(

@@ -20,7 +20,8 @@ internal sealed record Origin(string Snapshot, long? Transaction, ulong Lsn, ulo
     public Struct ToSource(Envelope envelope, string database, CapturedTable table)
     {
         var source = envelope.SourceOf(Schema, Connector, database, Snapshot, TimeUs);
-        source["sequence"] = string.Create(CultureInfo.InvariantCulture, $"[{(Commit is { } commit ? $"\"{commit}\"" : "null")},\"{Lsn}\"]");
+        var commitJson = Commit is { } commit ? $"\"{commit}\"" : "null";
+        source["sequence"] = string.Create(CultureInfo.InvariantCulture, $"[{commitJson},\"{Lsn}\"]");
         source["schema"] = table.SchemaName;
         source["table"] = table.Name;
         source["txId"] = Transaction;

@@ -36,20 +36,21 @@ internal sealed record Position(
     /// <exception cref="ConnectException">The offset has no valid position.</exception>
     public static Position Read(IReadOnlyDictionary<string, object?> offset)
     {
-        var lsn = Number(LsnKey) ?? throw new ConnectException($"The offset has no {LsnKey}.");
+        var lsn = FindNumber(LsnKey) ?? throw new ConnectException($"The offset has no {LsnKey}.");
         var isSnapshot = offset.GetValueOrDefault(SnapshotKey) is { } snapshot
             && !"false".Equals(snapshot.ToString(), StringComparison.OrdinalIgnoreCase);
+        var endsSnapshot = offset.GetValueOrDefault(LastKey) is true || offset.GetValueOrDefault(CompletedKey) is true;
         return new Position(
-            (ulong)(Number(CommitKey) ?? lsn),
-            (ulong)(Number(ChangeKey) ?? lsn),
-            Number(TransactionKey),
-            (int?)Number(CountKey),
-            Number(TimeKey),
+            (ulong)(FindNumber(CommitKey) ?? lsn),
+            (ulong)(FindNumber(ChangeKey) ?? lsn),
+            FindNumber(TransactionKey),
+            (int?)FindNumber(CountKey),
+            FindNumber(TimeKey),
             isSnapshot,
-            !isSnapshot || offset.GetValueOrDefault(LastKey) is true || offset.GetValueOrDefault(CompletedKey) is true,
-            offset.GetValueOrDefault(LeadsKey) is true);
+            IsComplete: !isSnapshot || endsSnapshot,
+            LeadsSlot: offset.GetValueOrDefault(LeadsKey) is true);
 
-        long? Number(string key)
+        long? FindNumber(string key)
         {
             try
             {
@@ -65,10 +66,20 @@ internal sealed record Position(
     /// <summary>
     /// Advances to <paramref name="lsn"/>, up to which no transaction to be read ends. The progress in an unfinished transaction is kept.
     /// </summary>
-    public Position Advance(ulong lsn) =>
-        lsn <= Commit ? this
-        : IsSnapshot || Transaction is null ? new Position(lsn, lsn, TimeUs: TimeUs)
-        : this with { Commit = lsn };
+    public Position Advance(ulong lsn)
+    {
+        if (lsn <= Commit)
+        {
+            return this;
+        }
+
+        if (IsSnapshot || Transaction is null)
+        {
+            return new Position(lsn, lsn, TimeUs: TimeUs);
+        }
+
+        return this with { Commit = lsn };
+    }
 
     public IReadOnlyDictionary<string, object?> ToOffset()
     {

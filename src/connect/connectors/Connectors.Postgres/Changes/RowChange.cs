@@ -10,8 +10,23 @@ internal sealed record RowChange(
     RelationMessage Relation, CapturedTable Table, string Operation, string?[]? Before, string?[]? After, bool IsBeforeWhole = false)
 {
     /// <summary>An insert may lack large values too: a row filter turns an update into one when the row enters the filter.</summary>
-    public bool LacksValuesOfNewKey => Table.KeySchema is not null && After is not null && After.Any(CapturedTable.IsUnavailable)
-        && (Operation == "c" || (Before is not null && !Table.KeyValuesOf(Before).SequenceEqual(Table.KeyValuesOf(After))));
+    public bool LacksValuesOfNewKey
+    {
+        get
+        {
+            if (Table.KeySchema is null || After is null || !After.Any(CapturedTable.IsUnavailable))
+            {
+                return false;
+            }
+
+            if (Operation == "c")
+            {
+                return true;
+            }
+
+            return Before is not null && !Table.KeyValuesOf(Before).SequenceEqual(Table.KeyValuesOf(After));
+        }
+    }
 
     /// <param name="find">The table for an operation; null if that is left out.</param>
     public static async ValueTask<IReadOnlyList<RowChange>> ReadAsync(
@@ -20,30 +35,41 @@ internal sealed record RowChange(
         switch (message)
         {
             case InsertMessage insert when find(insert.Relation, "c") is { } table:
-                return [new(insert.Relation, table, "c", null, await ReadAsync(insert.NewRow, cancellation))];
+                return [new(insert.Relation, table, "c", null, await ReadValuesAsync(insert.NewRow, cancellation))];
             case UpdateMessage update when find(update.Relation, "u") is { } table:
                 // The server sends the old row first: in full, or only its key if that has changed.
-                var whole = update is FullUpdateMessage full ? await ReadAsync(full.OldRow, cancellation) : null;
-                var old = update is IndexUpdateMessage index ? await ReadAsync(index.Key, cancellation) : whole;
-                var values = await ReadAsync(update.NewRow, cancellation);
+                var before = update switch
+                {
+                    FullUpdateMessage full => await ReadValuesAsync(full.OldRow, cancellation),
+                    IndexUpdateMessage index => await ReadValuesAsync(index.Key, cancellation),
+                    _ => null,
+                };
+                var values = await ReadValuesAsync(update.NewRow, cancellation);
                 for (var i = 0; i < values.Length; i++)
                 {
                     // A large unchanged value appears only in the old row, even if it belongs to the key.
-                    values[i] = CapturedTable.IsUnavailable(values[i]) && old?[i] is { } known ? known : values[i];
+                    if (CapturedTable.IsUnavailable(values[i]) && before?[i] is { } unchanged)
+                    {
+                        values[i] = unchanged;
+                    }
                 }
 
-                return [new(update.Relation, table, "u", old, values, IsBeforeWhole: whole is not null)];
+                return [new(update.Relation, table, "u", before, values, IsBeforeWhole: update is FullUpdateMessage)];
             case KeyDeleteMessage delete when find(delete.Relation, "d") is { } table:
-                return [new(delete.Relation, table, "d", await ReadAsync(delete.Key, cancellation), null)];
+                return [new(delete.Relation, table, "d", await ReadValuesAsync(delete.Key, cancellation), null)];
             case FullDeleteMessage delete when find(delete.Relation, "d") is { } table:
-                return [new(delete.Relation, table, "d", await ReadAsync(delete.OldRow, cancellation), null)];
+                return [new(delete.Relation, table, "d", await ReadValuesAsync(delete.OldRow, cancellation), null)];
             case TruncateMessage truncate:
-                return
-                [
-                    .. truncate.Relations
-                        .Select(relation => find(relation, "t") is { } table ? new RowChange(relation, table, "t", null, null) : null)
-                        .OfType<RowChange>()
-                ];
+                var changes = new List<RowChange>();
+                foreach (var relation in truncate.Relations)
+                {
+                    if (find(relation, "t") is { } truncated)
+                    {
+                        changes.Add(new RowChange(relation, truncated, "t", Before: null, After: null));
+                    }
+                }
+
+                return changes;
             default:
                 return [];
         }
@@ -59,7 +85,7 @@ internal sealed record RowChange(
             _ => transaction.Truncate(Table, source, offset),
         };
 
-    private static async Task<string?[]> ReadAsync(ReplicationTuple row, CancellationToken cancellation)
+    private static async Task<string?[]> ReadValuesAsync(ReplicationTuple row, CancellationToken cancellation)
     {
         var values = new string?[row.NumColumns];
         var column = 0;

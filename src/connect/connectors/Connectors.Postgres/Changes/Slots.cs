@@ -9,7 +9,7 @@ namespace Milena.Connectors.Postgres;
 /// <param name="IsActive">Whether it has a reader.</param>
 internal sealed record Slot(ulong Confirmed, bool IsLost, bool IsActive);
 
-/// <summary>Looks after what the server needs to send changes.</summary>
+/// <summary>Manages the replication slot and the publication.</summary>
 internal static class Slots
 {
     private const string Query = """
@@ -42,7 +42,8 @@ internal static class Slots
                 + $"{CaptureConfig.Slot} needs another name.");
         }
 
-        return new Slot(reader.IsDBNull(2) ? 0 : (ulong)reader.GetFieldValue<NpgsqlLogSequenceNumber>(2), reader.GetBoolean(3), reader.GetBoolean(5));
+        var confirmed = reader.IsDBNull(2) ? 0 : (ulong)reader.GetFieldValue<NpgsqlLogSequenceNumber>(2);
+        return new Slot(confirmed, IsLost: reader.GetBoolean(3), IsActive: reader.GetBoolean(5));
     }
 
     /// <summary>How far the server has written its log.</summary>
@@ -64,15 +65,16 @@ internal static class Slots
         {
             Parameters = { new NpgsqlParameter { Value = settings.Publication } }
         };
-        var isThere = await command.ExecuteScalarAsync(cancellation) is not null;
+        var exists = await command.ExecuteScalarAsync(cancellation) is not null;
         try
         {
-            await CreatePublicationAsync(connection, settings, catalog, isThere, cancellation);
+            await CreatePublicationAsync(connection, settings, catalog, exists, cancellation);
         }
         catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.InsufficientPrivilege)
         {
+            var action = exists ? "change" : "create";
             throw new ConnectException(
-                $"The user may not {(isThere ? "change" : "create")} the publication {settings.Publication}: {e.MessageText}. Let its owner do that: "
+                $"The user may not {action} the publication {settings.Publication}: {e.MessageText}. Let its owner do that: "
                 + $"CREATE PUBLICATION {Quote(settings.Publication)} FOR TABLE ...",
                 e);
         }
@@ -87,21 +89,21 @@ internal static class Slots
     }
 
     private static async Task CreatePublicationAsync(
-        NpgsqlConnection connection, CaptureSettings settings, TableCatalog catalog, bool isThere, CancellationToken cancellation)
+        NpgsqlConnection connection, CaptureSettings settings, TableCatalog catalog, bool exists, CancellationToken cancellation)
     {
         var publication = Quote(settings.Publication);
-        var through = settings.PublishesThroughRoot ? " WITH (publish_via_partition_root = true)" : "";
+        var options = settings.PublishesThroughRoot ? " WITH (publish_via_partition_root = true)" : "";
         switch (settings.CreatePublication)
         {
-            case "disabled" when !isThere:
+            case "disabled" when !exists:
                 throw new ConnectException(
                     $"There is no publication {settings.Publication}, and {CaptureConfig.CreatePublication}=disabled. Create it: "
                     + $"CREATE PUBLICATION {publication} FOR TABLE ...");
-            case "all_tables" when !isThere:
-                await RunAsync(connection, $"CREATE PUBLICATION {publication} FOR ALL TABLES{through}", cancellation);
+            case "all_tables" when !exists:
+                await RunAsync(connection, $"CREATE PUBLICATION {publication} FOR ALL TABLES{options}", cancellation);
                 break;
-            case "no_tables" when !isThere:
-                await RunAsync(connection, $"CREATE PUBLICATION {publication}{through}", cancellation);
+            case "no_tables" when !exists:
+                await RunAsync(connection, $"CREATE PUBLICATION {publication}{options}", cancellation);
                 break;
             case "filtered":
                 var tables = (await catalog.ListAsync(connection, null, cancellation)).ToHashSet();
@@ -111,15 +113,14 @@ internal static class Slots
                         $"No table is let through by {ChangeConfig.TableInclude} and the other lists: there is nothing to publish.");
                 }
 
-                if (!isThere || !tables.SetEquals(await PublishedAsync(connection, settings.Publication, cancellation)))
+                var names = string.Join(", ", tables.Select(table => $"ONLY {Quote(table.Schema)}.{Quote(table.Name)}"));
+                if (!exists)
                 {
-                    var names = string.Join(", ", tables.Select(table => $"ONLY {Quote(table.Schema)}.{Quote(table.Name)}"));
-                    await RunAsync(
-                        connection,
-                        isThere
-                            ? $"ALTER PUBLICATION {publication} SET TABLE {names}"
-                            : $"CREATE PUBLICATION {publication} FOR TABLE {names}{through}",
-                        cancellation);
+                    await RunAsync(connection, $"CREATE PUBLICATION {publication} FOR TABLE {names}{options}", cancellation);
+                }
+                else if (!tables.SetEquals(await PublishedAsync(connection, settings.Publication, cancellation)))
+                {
+                    await RunAsync(connection, $"ALTER PUBLICATION {publication} SET TABLE {names}", cancellation);
                 }
 
                 break;

@@ -27,7 +27,8 @@ internal sealed class Snapshot(
     public static async Task BeginAsync(NpgsqlConnection connection, string? exported, CancellationToken cancellation)
     {
         await Slots.RunAsync(connection, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY", cancellation);
-        await Slots.RunAsync(connection, exported is null ? "SELECT 1" : $"SET TRANSACTION SNAPSHOT '{exported}'", cancellation);
+        var takeSnapshot = exported is null ? "SELECT 1" : $"SET TRANSACTION SNAPSHOT '{exported}'";
+        await Slots.RunAsync(connection, takeSnapshot, cancellation);
         // Make the server refuse the query if a policy hides rows from the user. Otherwise they would be silently missing,
         // while their changes arrive.
         await Slots.RunAsync(connection, "SET LOCAL row_security = off", cancellation);
@@ -53,8 +54,8 @@ internal sealed class Snapshot(
     /// </param>
     public async Task<List<StoredTable>> ListAsync(NpgsqlConnection connection, string? publication, bool isRepeated, CancellationToken cancellation)
     {
-        var tables = (await StoredTable.ListAsync(connection, settings, publication, cancellation))
-            .FindAll(table => settings.HasRows(table.Schema, table.Name));
+        var listed = await StoredTable.ListAsync(connection, settings, publication, cancellation);
+        var tables = listed.FindAll(table => settings.HasRows(table.Schema, table.Name));
         if (isRepeated)
         {
             return [.. tables.Except(progress.Update(tables).Cast<StoredTable>())];
@@ -74,10 +75,17 @@ internal sealed class Snapshot(
         await foreach (var row in SnapshotRow.MarkAsync(ReadTablesAsync(connection, tables, hasChanges, cancellation), cancellation))
         {
             var origin = new Origin(row.Mark, transaction, position.Lsn, null, Envelope.NowUs);
-            yield return envelope.Change(
-                row.Table, "r", row.Table.KeyOf(row.Values), null, row.Table.RowOf(row.Values),
-                origin.ToSource(envelope, settings.Database, row.Table),
-                (position with { Transaction = transaction, TimeUs = origin.TimeUs, IsSnapshot = true, IsComplete = row.IsLast }).ToOffset());
+            var key = row.Table.KeyOf(row.Values);
+            var after = row.Table.RowOf(row.Values);
+            var source = origin.ToSource(envelope, settings.Database, row.Table);
+            var rowPosition = position with
+            {
+                Transaction = transaction,
+                TimeUs = origin.TimeUs,
+                IsSnapshot = true,
+                IsComplete = row.IsLast,
+            };
+            yield return envelope.Change(row.Table, "r", key, null, after, source, rowPosition.ToOffset());
         }
 
         context.ReportStatus(Subject, null);
@@ -100,8 +108,8 @@ internal sealed class Snapshot(
         foreach (var (index, table) in tables.Index())
         {
             context.ReportStatus(Subject, $"Reads the rows of {table}, table {index + 1} of {tables.Count}.");
-            if (await TryLockAsync(connection, table, cancellation)
-                && await FindDefinitionAsync(connection, table, cancellation) == await FindDefinitionAsync(current, table, cancellation))
+            var isLocked = await TryLockAsync(connection, table, cancellation);
+            if (isLocked && await HasSameDefinitionAsync(connection, current, table, cancellation))
             {
                 // Partitions share a description, so that the marks of first and last rows take them for one table.
                 if (described?.Oid != table.Oid)
@@ -110,7 +118,8 @@ internal sealed class Snapshot(
                     described = (table.Oid, captured, columns);
                 }
 
-                await foreach (var values in new RowQuery(table.From, described.Value.Columns, table.Filter).ReadAsync(connection, cancellation))
+                var query = new RowQuery(table.From, described.Value.Columns, table.Filter);
+                await foreach (var values in query.ReadAsync(connection, cancellation))
                 {
                     yield return new SnapshotRow(described.Value.Table, values);
                 }
@@ -176,6 +185,14 @@ internal sealed class Snapshot(
     /// <summary>Releases the lock of the table whose turn it was.</summary>
     private static Task ReleaseAsync(NpgsqlConnection connection, CancellationToken cancellation) =>
         Slots.RunAsync(connection, "ROLLBACK TO turn", cancellation);
+
+    private static async Task<bool> HasSameDefinitionAsync(
+        NpgsqlConnection snapshot, NpgsqlConnection current, StoredTable table, CancellationToken cancellation)
+    {
+        var snapshotDefinition = await FindDefinitionAsync(snapshot, table, cancellation);
+        var currentDefinition = await FindDefinitionAsync(current, table, cancellation);
+        return snapshotDefinition == currentDefinition;
+    }
 
     private static async Task<string?> FindDefinitionAsync(NpgsqlConnection connection, StoredTable table, CancellationToken cancellation)
     {

@@ -11,7 +11,7 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
     private readonly KeyNotes _keys = new(context);
     private (string? Sentence, bool IsFailure)? _reported;
 
-    /// <summary>Looks at the publication until it is cancelled, on a connection of its own, so that a slow response holds up no change.</summary>
+    /// <summary>Polls the publication until cancelled. It uses its own connection, so that a slow response delays no change.</summary>
     public async Task WatchAsync(CancellationToken cancellation)
     {
         while (!cancellation.IsCancellationRequested)
@@ -28,7 +28,7 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
             }
             catch (Exception e) when (Server.IsServerError(e))
             {
-                // A known failure stays until a look shows that it is over.
+                // A reported failure stays until a successful listing clears it.
                 if (_reported is not { IsFailure: true })
                 {
                     Report($"The tables of the publication {settings.Publication} cannot be listed: {e.Message}", isFailure: false);
@@ -48,18 +48,29 @@ internal sealed class UnreadTables(Server server, CaptureSettings settings, IPlu
         {
             // A name for a table that is still to be created is no failure while other tables are read.
             var existing = await _catalog.ListAsync(connection, null, cancellation);
-            isFailure = tables.Count == 0
-                ? unused.Count > 0 || existing.Count > 0
-                : unused.Except(settings.FindUnused(existing)).Any();
+            if (tables.Count == 0)
+            {
+                isFailure = unused.Count > 0 || existing.Count > 0;
+            }
+            else
+            {
+                isFailure = unused.Except(settings.FindUnused(existing)).Any();
+            }
         }
 
         var place = publication is null ? "the database" : $"the publication {publication}";
         var fix = isFailure ? $" ALTER PUBLICATION {publication} ADD TABLE adds one; its changes until then are not read." : "";
-        Report(
-            unused.Count > 0 ? $"Nothing is read for {string.Join(", ", unused)}: {place} has no such table.{fix}"
-            : isFailure ? $"Nothing is read: {place} has none of the connector's tables.{fix}"
-            : null,
-            isFailure);
+        string? message = null;
+        if (unused.Count > 0)
+        {
+            message = $"Nothing is read for {string.Join(", ", unused)}: {place} has no such table.{fix}";
+        }
+        else if (isFailure)
+        {
+            message = $"Nothing is read: {place} has none of the connector's tables.{fix}";
+        }
+
+        Report(message, isFailure);
     }
 
     private void Report(string? sentence, bool isFailure)

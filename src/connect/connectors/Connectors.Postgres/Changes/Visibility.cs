@@ -18,7 +18,12 @@ internal sealed record Visibility(long Oldest, long End, long Next, long[] Runni
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
 
     /// <param name="transaction">As the log has it: the low 32 bits.</param>
-    public bool HasEnded(uint transaction) => (int)(transaction - (uint)End) < 0 && !Running.Any(running => (uint)running == transaction);
+    public bool HasEnded(uint transaction)
+    {
+        // Transaction ids wrap around, so the sign of their difference gives the order.
+        var precedesEnd = (int)(transaction - (uint)End) < 0;
+        return precedesEnd && !Running.Any(running => (uint)running == transaction);
+    }
 
     public static async Task<Visibility> ReadAsync(NpgsqlConnection connection, CancellationToken cancellation)
     {
@@ -33,7 +38,8 @@ internal sealed record Visibility(long Oldest, long End, long Next, long[] Runni
     {
         while (!condition(await ReadAsync(connection, cancellation)))
         {
-            if (--tries == 0)
+            tries--;
+            if (tries == 0)
             {
                 return false;
             }

@@ -10,25 +10,53 @@ internal static class ArrayText
     public static IEnumerable<string?> Read(string text)
     {
         // An array that does not begin at 1 says so: [0:2]={1,2,3}.
-        var at = text.IndexOf('{') + 1;
-        while (text[at] != '}')
+        var position = text.IndexOf('{') + 1;
+        while (text[position] != '}')
         {
-            if (text[at] == '{')
+            if (text[position] == '{')
             {
                 throw new DataException($"The array {text} has several dimensions.");
             }
 
-            var element = new StringBuilder();
-            var isQuoted = text[at] == '"';
-            for (at += isQuoted ? 1 : 0; isQuoted ? text[at] != '"' : text[at] is not (',' or '}'); at++)
+            var element = ReadElement(text, ref position);
+            if (text[position] == ',')
             {
-                at += text[at] == '\\' ? 1 : 0;
-                element.Append(text[at]);
+                position++;
             }
 
-            at += isQuoted ? 1 : 0;
-            at += text[at] == ',' ? 1 : 0;
-            yield return !isQuoted && element.Equals("NULL") ? null : element.ToString();
+            yield return element;
         }
+    }
+
+    private static string? ReadElement(string text, ref int position)
+    {
+        if (text[position] != '"')
+        {
+            var unquoted = ReadUntil(text, ref position, terminators: ",}");
+            return unquoted.Equals("NULL") ? null : unquoted.ToString();
+        }
+
+        position++; // The opening quote.
+        var quoted = ReadUntil(text, ref position, terminators: "\"");
+        position++; // The closing quote.
+        return quoted.ToString();
+    }
+
+    /// <summary>A backslash escapes the next character.</summary>
+    private static StringBuilder ReadUntil(string text, ref int position, ReadOnlySpan<char> terminators)
+    {
+        var element = new StringBuilder();
+        while (!terminators.Contains(text[position]))
+        {
+            if (text[position] == '\\')
+            {
+                position++;
+            }
+
+            element.Append(text[position]);
+            position++;
+        }
+
+        return element;
     }
 }

@@ -20,14 +20,28 @@ internal static partial class ColumnDefault
             return null;
         }
 
-        if (constant.Groups["type"] is not { Success: true, Value: var given })
+        if (constant.Groups["type"] is not { Success: true, Value: var constantType })
         {
             return expression switch { "true" => "t", "false" => "f", _ => expression };
         }
 
-        var isOfType = given == type || (Numbers.Contains(given) && (Numbers.Contains(type) || type is "real" or "double precision"))
-            || (Texts.Contains(given) && Texts.Contains(type));
-        return isOfType ? constant.Groups["text"].Value.Replace("''", "'", StringComparison.Ordinal).PadRight(type == "bpchar" ? length : 0) : null;
+        if (!IsCompatible(constantType, type))
+        {
+            return null;
+        }
+
+        var value = constant.Groups["text"].Value.Replace("''", "'", StringComparison.Ordinal);
+        return type == "bpchar" ? value.PadRight(length) : value;
+    }
+
+    private static bool IsCompatible(string constantType, string columnType)
+    {
+        if (Numbers.Contains(constantType))
+        {
+            return Numbers.Contains(columnType) || columnType is "real" or "double precision";
+        }
+
+        return Texts.Contains(constantType) ? Texts.Contains(columnType) : constantType == columnType;
     }
 
     [GeneratedRegex(@"^(?:true|false|-?\d+(?:\.\d+)?|'(?<text>(?:[^']|'')*)'::(?<type>[^':]+))$")]

@@ -39,9 +39,12 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
             return ArrayOf(Of(types, type.Element, modifier));
         }
 
-        return type.Labels.Count > 0
-            ? Text(Named(Schema.String, "io.debezium.data.Enum", ("allowed", string.Join(',', type.Labels))))
-            : Of(type.Name, modifier);
+        if (type.Labels.Count > 0)
+        {
+            return Text(Named(Schema.String, "io.debezium.data.Enum", ("allowed", string.Join(',', type.Labels))));
+        }
+
+        return Of(type.Name, modifier);
     }
 
     private ColumnType Of(string name, int modifier) => name switch
@@ -61,13 +64,7 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
         "ltree" => Text(Named(Schema.String, "io.debezium.data.Ltree")),
         "bytea" => Binary(ReadBytes, Encoding.UTF8.GetBytes(_unavailable)),
         "bit" when modifier == 1 => new ColumnType(Schema.Boolean, text => text == "1", false),
-        "bit"
-            or "varbit" => new ColumnType(
-                Named(
-                    Schema.Bytes, "io.debezium.data.Bits",
-                    ("length", (modifier == NoModifier ? int.MaxValue : modifier).ToString(CultureInfo.InvariantCulture))),
-                ReadBits,
-                Array.Empty<byte>()),
+        "bit" or "varbit" => CreateBitsType(modifier),
         "point" => new ColumnType(Point, ReadPoint, PointOf(0, 0)),
         "date" or "time" or "timestamp" => Time(name, modifier),
         "timetz" => new ColumnType(Named(Schema.String, "io.debezium.time.ZonedTime"), SpanText.ZonedTime, "00:00:00Z"),
@@ -76,6 +73,14 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
         "interval" => new ColumnType(Named(Schema.String, "io.debezium.time.Interval"), WriteInterval, "P0Y0M0DT0H0M0S"),
         _ => Text(Schema.String),
     };
+
+    private static ColumnType CreateBitsType(int modifier)
+    {
+        var length = modifier == NoModifier ? int.MaxValue : modifier;
+        var lengthParameter = ("length", length.ToString(CultureInfo.InvariantCulture));
+        var schema = Named(Schema.Bytes, "io.debezium.data.Bits", lengthParameter);
+        return new ColumnType(schema, ReadBits, Array.Empty<byte>());
+    }
 
     private ColumnType Text(Schema schema) => new(schema, text => text, "", _unavailable);
 
@@ -105,14 +110,23 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
     {
         if (modifier == NoModifier)
         {
-            return Settings.Decimals == "precise"
-                ? new ColumnType(VariableDecimal, text => VariableOf(ReadDecimal(text)), VariableOf(new BigDecimal(0, 0)))
-                : Decimal(0, null, text => text);
+            if (Settings.Decimals != "precise")
+            {
+                return Decimal(0, null, text => text);
+            }
+
+            var zero = VariableOf(new BigDecimal(0, 0));
+            return new ColumnType(VariableDecimal, text => VariableOf(ReadDecimal(text)), zero);
         }
 
-        // Eleven bits hold the scale, which may be negative.
-        var scale = (((modifier - DecimalHeader) & 0x7FF) ^ 1024) - 1024;
-        return Decimal(scale, ((modifier - DecimalHeader) >> 16) & 0xFFFF, text => text);
+        // Bits   Field
+        //  0-10  scale, in two's complement
+        // 16-31  precision
+        const int ScaleSignBit = 1 << 10;
+        var packed = modifier - DecimalHeader;
+        var scale = ((packed & 0x7FF) ^ ScaleSignBit) - ScaleSignBit;
+        var precision = (packed >> 16) & 0xFFFF;
+        return Decimal(scale, precision, text => text);
     }
 
     private static Struct VariableOf(BigDecimal value) =>
@@ -143,11 +157,19 @@ internal sealed class ColumnTypes(CaptureSettings settings) : CommonTypes(settin
     private static object ReadDuration(string text)
     {
         var (years, months, days, hours, minutes, seconds) = SpanText.Interval(text);
-        var micros = decimal.Truncate((((((((years * 12m) + months) * DaysPerMonth) + days) * 24) + hours) * 60 + minutes) * 60_000_000)
-            + (long)(seconds * 1_000_000);
-        return micros is >= long.MinValue and <= long.MaxValue
-            ? (long)micros
-            : throw new DataException($"{text} has more microseconds than an int64 holds: {CaptureConfig.Intervals}=string can write it.");
+        var totalMonths = (years * 12m) + months;
+        var totalDays = (totalMonths * DaysPerMonth) + days;
+        var totalHours = (totalDays * 24) + hours;
+        var totalMinutes = (totalHours * 60) + minutes;
+        var micros = decimal.Truncate(totalMinutes * TimeSpan.MicrosecondsPerMinute)
+            + (long)(seconds * TimeSpan.MicrosecondsPerSecond);
+        if (micros is < long.MinValue or > long.MaxValue)
+        {
+            throw new DataException(
+                $"{text} has more microseconds than an int64 holds: {CaptureConfig.Intervals}=string can write it.");
+        }
+
+        return (long)micros;
     }
 
     private static object WriteInterval(string text)

@@ -9,11 +9,18 @@ internal static partial class HstoreText
 {
     private static readonly JsonSerializerOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
-    public static string ToJson(string text) =>
-        JsonSerializer.Serialize(
-            Pair().Matches(text)
-                .ToDictionary(pair => Unescape(pair.Groups[1].Value), pair => pair.Groups[2].Success ? Unescape(pair.Groups[2].Value) : null),
-            Plain);
+    public static string ToJson(string text)
+    {
+        var entries = new Dictionary<string, string?>();
+        foreach (Match pair in Pair().Matches(text))
+        {
+            var key = Unescape(pair.Groups[1].Value);
+            var value = pair.Groups[2].Success ? Unescape(pair.Groups[2].Value) : null;
+            entries.Add(key, value);
+        }
+
+        return JsonSerializer.Serialize(entries, Plain);
+    }
 
     private static string Unescape(string text) => Escape().Replace(text, "$1");
 
