@@ -19,8 +19,8 @@ internal sealed record CompletionRules(int Records, TimeSpan Interval, TimeSpan 
             PeriodOf(interval),
             PeriodOf(config.GetLong(SinkConfig.RotateSchedule)),
             Zones.Find(config.GetString(PartitionConfig.TimeZone))!,
-            interval > 0 && PartitionConfig.IsByTime(config) && config.GetBoolean(SinkConfig.RotateOnChange),
-            objects > 0 ? objects : UsualObjects);
+            EndsWithFolder: interval > 0 && PartitionConfig.IsByTime(config) && config.GetBoolean(SinkConfig.RotateOnChange),
+            Objects: objects > 0 ? objects : UsualObjects);
     }
 
     public DateTimeOffset NextTime(DateTimeOffset now) => Schedule == TimeSpan.MaxValue ? DateTimeOffset.MaxValue : Zone.NextPeriod(now, Schedule);

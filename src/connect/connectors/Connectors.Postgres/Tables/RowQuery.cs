@@ -40,7 +40,9 @@ internal sealed class RowQuery(string from, IReadOnlyList<Column> columns, strin
     /// </remarks>
     public RowQuery Take(IReadOnlyList<Column> key, bool isDescending, int count)
     {
-        _order = $" ORDER BY {string.Join(", ", key.Select(column => $"{OperandOf(column)} USING {(isDescending ? '>' : '<')}"))} LIMIT {count}";
+        var comparison = isDescending ? '>' : '<';
+        var sortKeys = key.Select(column => $"{OperandOf(column)} USING {comparison}");
+        _order = $" ORDER BY {string.Join(", ", sortKeys)} LIMIT {count}";
         return this;
     }
 

@@ -11,10 +11,17 @@ internal static partial class SpanText
     {
         var zone = text.LastIndexOfAny(['+', '-']);
         var parts = text[(zone + 1)..].Split(':').Select(part => Number(part)).ToList();
-        var offset = ((parts[0] * 3600) + (parts.ElementAtOrDefault(1) * 60) + parts.ElementAtOrDefault(2)) * 1_000_000L
-            * (text[zone] == '-' ? -1 : 1);
-        var micros = (((TimeText.Time(text[..zone]) - offset) % TimeText.MicrosPerDay) + TimeText.MicrosPerDay) % TimeText.MicrosPerDay;
-        return $"{new TimeOnly(micros * 10).ToString("HH:mm:ss.FFFFFF", CultureInfo.InvariantCulture)}Z";
+        var offsetSeconds = (parts[0] * 3600) + (parts.ElementAtOrDefault(1) * 60) + parts.ElementAtOrDefault(2);
+        var sign = text[zone] == '-' ? -1 : 1;
+        var offsetMicros = sign * offsetSeconds * TimeSpan.MicrosecondsPerSecond;
+        var utcMicros = (TimeText.Time(text[..zone]) - offsetMicros) % TimeText.MicrosPerDay;
+        if (utcMicros < 0)
+        {
+            utcMicros += TimeText.MicrosPerDay;
+        }
+
+        var utc = new TimeOnly(utcMicros * TimeSpan.TicksPerMicrosecond);
+        return $"{utc.ToString("HH:mm:ss.FFFFFF", CultureInfo.InvariantCulture)}Z";
     }
 
     /// <summary>The parts of an interval such as <c>P1Y2M3DT4H5M6.7S</c>. Each may be negative.</summary>
@@ -26,12 +33,14 @@ internal static partial class SpanText
             throw new DataException($"'{text}' is no interval.");
         }
 
-        return ((int)Part(1), (int)Part(2), (int)Part(3), (long)Part(4), (int)Part(5), Part(6));
+        return ((int)ParsePart(1), (int)ParsePart(2), (int)ParsePart(3), (long)ParsePart(4), (int)ParsePart(5), ParsePart(6));
 
-        decimal Part(int group) =>
-            match.Groups[group] is { Success: true } part
-                ? decimal.Parse(part.ValueSpan, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture)
-                : 0;
+        decimal ParsePart(int group)
+        {
+            const NumberStyles Style = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint;
+            var part = match.Groups[group];
+            return part.Success ? decimal.Parse(part.ValueSpan, Style, CultureInfo.InvariantCulture) : 0;
+        }
     }
 
     private static int Number(ReadOnlySpan<char> text) => int.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture);

@@ -91,37 +91,59 @@ internal sealed record StoredTable(string Schema, string Name, string Id, uint O
     public bool HasFullIdentity { get; init; }
 
     /// <summary>Whether the server sends a column with the changes.</summary>
-    public bool Sends(Column column) => ColumnList?.Split(' ').Contains(column.Number.ToString(CultureInfo.InvariantCulture))
-        ?? (column.Generated == "" || (column.Generated == "s" && HasGeneratedColumns));
+    public bool Sends(Column column)
+    {
+        if (ColumnList is not null)
+        {
+            return ColumnList.Split(' ').Contains(column.Number.ToString(CultureInfo.InvariantCulture));
+        }
+
+        return column.Generated switch
+        {
+            "" => true,
+            "s" => HasGeneratedColumns,
+            _ => false,
+        };
+    }
 
     /// <param name="publication">Null for the tables of the database.</param>
     /// <returns>Those that the lists include.</returns>
     public static async Task<List<StoredTable>> ListAsync(
         NpgsqlConnection connection, CaptureSettings settings, string? publication, CancellationToken cancellation)
     {
-        var query = Query.Replace("{0}", connection.PostgreSqlVersion.Major >= 15 ? Schemas : NoSchemas, StringComparison.Ordinal)
-            .Replace("{1}", publication is null ? TableCatalog.AllTables : TableCatalog.PublishedTables, StringComparison.Ordinal);
+        var schemasSql = connection.PostgreSqlVersion.Major >= 15 ? Schemas : NoSchemas;
+        var tablesSql = publication is null ? TableCatalog.AllTables : TableCatalog.PublishedTables;
+        var query = Query
+            .Replace("{0}", schemasSql, StringComparison.Ordinal)
+            .Replace("{1}", tablesSql, StringComparison.Ordinal);
         await using var command = new NpgsqlCommand(query, connection) { Parameters = { new NpgsqlParameter { Value = publication ?? "" } } };
         await using var reader = await command.ExecuteReaderAsync(cancellation);
         var tables = new List<StoredTable>();
         while (await reader.ReadAsync(cancellation))
         {
-            tables.Add(new StoredTable(Text(0)!, Text(1)!, Text(2)!, reader.GetFieldValue<uint>(3), reader.GetFieldValue<uint>(4), Text(5)!, Text(6))
+            tables.Add(new StoredTable(
+                Schema: ReadText(0)!,
+                Name: ReadText(1)!,
+                Id: ReadText(2)!,
+                Oid: reader.GetFieldValue<uint>(3),
+                StorageOid: reader.GetFieldValue<uint>(4),
+                From: ReadText(5)!,
+                Filter: ReadText(6))
             {
-                ColumnList = Text(7),
+                ColumnList = ReadText(7),
                 HasGeneratedColumns = reader.GetBoolean(8),
-                KeyOrder = Text(10) is null ? Text(9) : null,
-                UnsentKeyColumns = Text(10),
+                KeyOrder = ReadText(10) is null ? ReadText(9) : null,
+                UnsentKeyColumns = ReadText(10),
                 HasDeferrableKey = reader.GetBoolean(11),
                 HasFullIdentity = reader.GetBoolean(12),
                 IsLoggedSinceCreation = reader.GetBoolean(13),
-                Version = (Text(14)!, Text(15)!),
+                Version = (ReadText(14)!, ReadText(15)!),
                 MayPauseLogging = reader.GetBoolean(16),
             });
         }
 
         return tables.FindAll(table => settings.HasTable(table.Schema, table.Name));
 
-        string? Text(int column) => reader.IsDBNull(column) ? null : reader.GetString(column);
+        string? ReadText(int column) => reader.IsDBNull(column) ? null : reader.GetString(column);
     }
 }

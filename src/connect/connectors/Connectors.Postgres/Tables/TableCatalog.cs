@@ -103,57 +103,100 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
         }
 
         await using var connection = await server.OpenAsync(cancellation);
-        var today = await FindColumnsAsync(connection, relation.RelationId, relation.Namespace, relation.RelationName, cancellation);
-        var listed = await FindColumnListAsync(connection, relation.RelationId, cancellation);
-        var keys = FindKeys(
-            relation, today,
-            column => relation.Columns.All(sent => sent.ColumnName != column.Name) && (!listed?.Contains(column.Number) ?? column.Generated != ""));
-        var columns = relation.Columns.Select(sent =>
-        {
-            var now = today.Find(column => column.Name == sent.ColumnName);
-            int? position = keys.TryGetValue(sent.ColumnName, out var place) ? place : null;
-            // Use the default only if the column still has the type of these rows.
-            return new Column(
-                sent.ColumnName, sent.DataTypeId, sent.TypeModifier, now?.IsNeeded ?? position is not null, position,
-                now?.Type == sent.DataTypeId ? now.Default : null);
-        }).ToList();
+        var currentColumns = await FindColumnsAsync(connection, relation.RelationId, relation.Namespace, relation.RelationName, cancellation);
+        var columnList = await FindColumnListAsync(connection, relation.RelationId, cancellation);
+        var keys = FindKeys(relation, currentColumns, IsLeftOut);
+        var columns = relation.Columns.Select(sent => DescribeSentColumn(sent, currentColumns, keys)).ToList();
         return await MakeAsync(connection, relation.Namespace, relation.RelationName, columns, cancellation);
+
+        bool IsLeftOut(Column column)
+        {
+            if (relation.Columns.Any(sent => sent.ColumnName == column.Name))
+            {
+                return false;
+            }
+
+            return columnList is null ? column.Generated != "" : !columnList.Contains(column.Number);
+        }
+    }
+
+    private static Column DescribeSentColumn(
+        RelationMessage.Column sent, List<Column> currentColumns, Dictionary<string, int> keys)
+    {
+        var current = currentColumns.Find(column => column.Name == sent.ColumnName);
+        int? keyPosition = keys.TryGetValue(sent.ColumnName, out var position) ? position : null;
+        var isRequired = current?.IsNeeded ?? keyPosition.HasValue;
+
+        // Use the default only if the column still has the type of these rows.
+        var defaultValue = current?.Type == sent.DataTypeId ? current.Default : null;
+        return new Column(sent.ColumnName, sent.DataTypeId, sent.TypeModifier, isRequired, keyPosition, defaultValue);
     }
 
     /// <summary>
     /// Finds the key columns and their order. The server marks the key columns as they were when the rows changed; if it marks all or none, the
     /// current key is used. The current table also gives the order, in which a renamed column takes the remaining position.
     /// </summary>
-    private static Dictionary<string, int> FindKeys(RelationMessage relation, List<Column> today, Predicate<Column> isLeftOut)
+    private static Dictionary<string, int> FindKeys(RelationMessage relation, List<Column> currentColumns, Predicate<Column> isLeftOut)
     {
         var sent = relation.Columns.Select(column => column.ColumnName).ToList();
-        var marked = relation.ReplicaIdentity == RelationMessage.ReplicaIdentitySetting.AllColumns ? []
-            : relation.Columns.Where(column => column.Flags == RelationMessage.Column.ColumnFlags.PartOfKey).Select(column => column.ColumnName)
-                .ToList();
-        var known = today.Where(column => column.KeyPosition is not null).ToList();
-        // The server sends and marks only a part of this key, which would give different rows the same key.
-        if (known.Exists(isLeftOut) && marked.Count < known.Count
-            && marked.TrueForAll(name => today.Find(column => column.Name == name) is not { KeyPosition: null }))
+        var marked = FindMarkedKeyColumns(relation);
+        var currentKey = currentColumns.FindAll(column => column.KeyPosition is not null);
+        var marksNonKeyColumn = marked.Exists(name => FindCurrent(name) is { KeyPosition: null });
+        if (currentKey.Exists(isLeftOut) && marked.Count < currentKey.Count && !marksNonKeyColumn)
         {
+            // The server sends and marks only a part of this key, which would give different rows the same key.
             return [];
         }
 
-        var keys = known.Where(column => (marked.Count > 0 ? marked : sent).Contains(column.Name))
-            .ToDictionary(column => column.Name, column => column.KeyPosition!.Value);
-        var left = known.Where(column => !keys.ContainsKey(column.Name)).Select(column => column.KeyPosition!.Value).ToList();
-        var renamed = marked.Count > 0
-            ? marked.Where(name => !keys.ContainsKey(name)).ToList()
-            : sent.Where(name => !today.Exists(column => column.Name == name)).ToList();
-        if (renamed.Count == left.Count || marked.Count > 0)
+        var hasMarks = marked.Count > 0;
+        var candidates = hasMarks ? marked : sent;
+        var keys = new Dictionary<string, int>();
+        var freePositions = new List<int>();
+        foreach (var column in currentKey)
         {
-            // If the key had other columns than it has now, use the order of the table.
-            for (var i = 0; i < renamed.Count; i++)
+            if (candidates.Contains(column.Name))
             {
-                keys[renamed[i]] = renamed.Count == left.Count ? left[i] : int.MaxValue;
+                keys.Add(column.Name, column.KeyPosition!.Value);
+            }
+            else
+            {
+                freePositions.Add(column.KeyPosition!.Value);
+            }
+        }
+
+        var renamed = candidates.FindAll(IsRenamed);
+        if (renamed.Count == freePositions.Count)
+        {
+            foreach (var (name, position) in renamed.Zip(freePositions))
+            {
+                keys[name] = position;
+            }
+        }
+        else if (hasMarks)
+        {
+            // The key had other columns than it has now, so use the order of the table.
+            foreach (var name in renamed)
+            {
+                keys[name] = int.MaxValue;
             }
         }
 
         return keys;
+
+        Column? FindCurrent(string name) => currentColumns.Find(column => column.Name == name);
+
+        bool IsRenamed(string name) => hasMarks ? !keys.ContainsKey(name) : FindCurrent(name) is null;
+    }
+
+    private static List<string> FindMarkedKeyColumns(RelationMessage relation)
+    {
+        if (relation.ReplicaIdentity == RelationMessage.ReplicaIdentitySetting.AllColumns)
+        {
+            return [];
+        }
+
+        var marked = relation.Columns.Where(column => column.Flags == RelationMessage.Column.ColumnFlags.PartOfKey);
+        return [.. marked.Select(column => column.ColumnName)];
     }
 
     /// <param name="number">
@@ -175,25 +218,34 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
         var columns = new List<Column>();
         while (await reader.ReadAsync(cancellation))
         {
-            var constant = reader.IsDBNull(5)
-                ? null
-                : ColumnDefault.Read(reader.GetString(5), reader.GetString(6), reader.GetInt32(2) - LengthHeader);
-            columns.Add(new Column(
-                reader.GetString(0),
-                reader.GetFieldValue<uint>(1),
-                reader.GetInt32(2),
-                reader.GetBoolean(3),
-                reader.IsDBNull(4) ? null : Convert.ToInt32(reader.GetValue(4), CultureInfo.InvariantCulture),
-                constant ?? (reader.IsDBNull(7) ? null : reader.GetString(7)))
-            {
-                BaseType = reader.GetString(6),
-                Number = reader.GetInt16(8),
-                Generated = reader.GetString(9),
-                Signature = reader.GetString(10),
-            });
+            columns.Add(ReadColumn(reader));
         }
 
         return columns;
+    }
+
+    private static Column ReadColumn(NpgsqlDataReader reader)
+    {
+        var name = reader.GetString(0);
+        var type = reader.GetFieldValue<uint>(1);
+        var modifier = reader.GetInt32(2);
+        var isRequired = reader.GetBoolean(3);
+        int? keyPosition = reader.IsDBNull(4) ? null : Convert.ToInt32(reader.GetValue(4), CultureInfo.InvariantCulture);
+        var defaultSql = reader.IsDBNull(5) ? null : reader.GetString(5);
+        var baseType = reader.GetString(6);
+        var defaultValue = defaultSql is null ? null : ColumnDefault.Read(defaultSql, baseType, modifier - LengthHeader);
+        if (defaultValue is null && !reader.IsDBNull(7))
+        {
+            defaultValue = reader.GetString(7);
+        }
+
+        return new Column(name, type, modifier, isRequired, keyPosition, defaultValue)
+        {
+            BaseType = baseType,
+            Number = reader.GetInt16(8),
+            Generated = reader.GetString(9),
+            Signature = reader.GetString(10),
+        };
     }
 
     /// <returns>The numbers of the columns to which the publication limits a table; null if it does not.</returns>
@@ -220,17 +272,17 @@ internal sealed class TableCatalog(Server server, CaptureSettings settings)
             _types = await TypeCatalog.LoadAsync(connection, cancellation);
         }
 
-        var all = columns.Select(
-            (column, index) => (
-                Column: new CapturedColumn(
-                    column.Name, index, _columnTypes.Of(_types, column.Type, column.Modifier), !column.IsNeeded, column.Default),
-                column.KeyPosition)).ToList();
-        return new CapturedTable(
-            settings,
-            Origin.Schema,
-            schema,
-            table,
-            all.Select(entry => entry.Column),
-            [.. all.Where(entry => entry.KeyPosition is not null).OrderBy(entry => entry.KeyPosition).Select(entry => entry.Column)]);
+        var captured = new List<CapturedColumn>();
+        foreach (var (index, column) in columns.Index())
+        {
+            var type = _columnTypes.Of(_types, column.Type, column.Modifier);
+            captured.Add(new CapturedColumn(column.Name, index, type, !column.IsNeeded, column.Default));
+        }
+
+        var key = Enumerable.Range(0, columns.Count)
+            .Where(index => columns[index].KeyPosition is not null)
+            .OrderBy(index => columns[index].KeyPosition)
+            .Select(index => captured[index]);
+        return new CapturedTable(settings, Origin.Schema, schema, table, captured, [.. key]);
     }
 }

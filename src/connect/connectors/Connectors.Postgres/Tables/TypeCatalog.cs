@@ -26,8 +26,11 @@ internal static class TypeCatalog
         while (await reader.ReadAsync(cancellation))
         {
             types[reader.GetFieldValue<uint>(0)] = new DatabaseType(
-                reader.GetString(1), reader.GetFieldValue<uint>(2), reader.GetFieldValue<uint>(3), reader.GetInt32(4),
-                reader.GetFieldValue<string[]>(5));
+                Name: reader.GetString(1),
+                Element: reader.GetFieldValue<uint>(2),
+                Base: reader.GetFieldValue<uint>(3),
+                BaseModifier: reader.GetInt32(4),
+                Labels: reader.GetFieldValue<string[]>(5));
         }
 
         return types;

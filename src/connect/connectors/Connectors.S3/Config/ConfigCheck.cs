@@ -45,17 +45,22 @@ internal static class ConfigCheck
     }
 
     /// <returns>Null if none of these settings is given.</returns>
-    public static string? DescribeIgnored(ConfigValues config, IEnumerable<string> withoutEffect) =>
-        withoutEffect.Where(name => IsGiven(config, name)).Order(StringComparer.Ordinal).ToList() is { Count: > 0 } ignored
-            ? $"These settings have no effect here: {string.Join(", ", ignored)}."
-            : null;
+    public static string? DescribeIgnored(ConfigValues config, IEnumerable<string> withoutEffect)
+    {
+        var ignored = withoutEffect.Where(name => IsGiven(config, name)).Order(StringComparer.Ordinal).ToList();
+        return ignored.Count == 0 ? null : $"These settings have no effect here: {string.Join(", ", ignored)}.";
+    }
 
     private static string? DescribeCompletion(ConfigValues config)
     {
         var isTimed = config.GetLong(SinkConfig.RotateInterval) > 0 || config.GetLong(SinkConfig.RotateSchedule) > 0;
-        return isTimed ? null
-            : $"An object appears when a partition has {config.GetInt(SinkConfig.FlushSize)} records more ({SinkConfig.FlushSize}). "
-                + $"With {SinkConfig.RotateSchedule}, objects appear by the clock too.";
+        if (isTimed)
+        {
+            return null;
+        }
+
+        return $"An object appears when a partition has {config.GetInt(SinkConfig.FlushSize)} records more ({SinkConfig.FlushSize}). "
+            + $"With {SinkConfig.RotateSchedule}, objects appear by the clock too.";
     }
 
     public static bool IsGiven(ConfigValues config, string name) => config.Settings.GetValueOrDefault(name) is not null;

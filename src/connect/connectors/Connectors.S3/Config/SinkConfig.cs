@@ -105,8 +105,9 @@ internal static class SinkConfig
     public static string ClassName(string name) => name[(name.LastIndexOfAny(['.', '$']) + 1)..].Trim();
 
     /// <summary>A validator that accepts these Java class names, with or without their package.</summary>
-    public static Func<object, string?> OneOf(params string[] classes) =>
-        value => classes.Contains(ClassName((string)value), StringComparer.Ordinal)
-            ? null
-            : $"There is no such class here. It must be one of {string.Join(", ", classes)}";
+    public static Func<object, string?> OneOf(params string[] classes) => value =>
+    {
+        var isKnown = classes.Contains(ClassName((string)value), StringComparer.Ordinal);
+        return isKnown ? null : $"There is no such class here. It must be one of {string.Join(", ", classes)}";
+    };
 }

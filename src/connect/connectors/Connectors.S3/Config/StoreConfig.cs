@@ -105,8 +105,10 @@ internal static class StoreConfig
         },
     ];
 
-    private static string? FindTagProblem(object value) =>
-        ((IReadOnlyList<string>)value).All(tag => tag.IndexOf(':', StringComparison.Ordinal) > 0)
-            ? null
-            : "Tags are written as name:value,name:value";
+    private static string? FindTagProblem(object value)
+    {
+        var tags = (IReadOnlyList<string>)value;
+        var areValid = tags.All(tag => tag.IndexOf(':', StringComparison.Ordinal) > 0);
+        return areValid ? null : "Tags are written as name:value,name:value";
+    }
 }

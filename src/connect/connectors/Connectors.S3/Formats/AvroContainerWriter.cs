@@ -9,7 +9,7 @@ namespace Milena.Connectors.S3;
 
 /// <summary>Writes the header and the blocks of an Avro object container file.</summary>
 /// <param name="marker">The sync marker: <see cref="MarkerBytes"/> bytes that are unlikely in the data.</param>
-internal sealed class AvroContainerWriter(Stream to, string codec, byte[] marker)
+internal sealed class AvroContainerWriter(Stream output, string codec, byte[] marker)
 {
     public const int MarkerBytes = 16;
 
@@ -29,7 +29,7 @@ internal sealed class AvroContainerWriter(Stream to, string codec, byte[] marker
         encoder.EndItems();
         encoder.WriteFixed(marker);
         encoder.Flush();
-        to.Write(header.WrittenSpan);
+        output.Write(header.WrittenSpan);
     }
 
     /// <param name="values">Encoded, and not yet compressed.</param>
@@ -41,9 +41,9 @@ internal sealed class AvroContainerWriter(Stream to, string codec, byte[] marker
         encoder.WriteLong(count);
         encoder.WriteLong(data.Length);
         encoder.Flush();
-        to.Write(head.WrittenSpan);
-        to.Write(data.Span);
-        to.Write(marker);
+        output.Write(head.WrittenSpan);
+        output.Write(data.Span);
+        output.Write(marker);
     }
 
     private ReadOnlyMemory<byte> Compress(ReadOnlyMemory<byte> data)
@@ -51,14 +51,14 @@ internal sealed class AvroContainerWriter(Stream to, string codec, byte[] marker
         switch (codec)
         {
             case "deflate":
-                using (var packed = new MemoryStream())
+                using (var compressed = new MemoryStream())
                 {
-                    using (var deflate = new DeflateStream(packed, CompressionLevel.Optimal, leaveOpen: true))
+                    using (var deflate = new DeflateStream(compressed, CompressionLevel.Optimal, leaveOpen: true))
                     {
                         deflate.Write(data.Span);
                     }
 
-                    return packed.GetBuffer().AsMemory(0, (int)packed.Length);
+                    return compressed.GetBuffer().AsMemory(0, (int)compressed.Length);
                 }
 
             case "snappy":

@@ -22,11 +22,12 @@ internal sealed class AvroFormat(string codec, bool hasMetaData) : RecordFormat
 
         protected override async Task WriteAsync(Schema schema, Rows rows, ObjectUpload to, CancellationToken cancellation)
         {
-            var text = new FileAvroSchemaWriter(hasMetaData).Write(schema);
+            var schemaJson = new FileAvroSchemaWriter(hasMetaData).Write(schema);
 
             // With a hash of the schema as the sync marker, two runs write the same object.
-            var file = new AvroContainerWriter(to, codec, SHA256.HashData(Encoding.UTF8.GetBytes(text))[..AvroContainerWriter.MarkerBytes]);
-            file.WriteHeader(text);
+            var marker = SHA256.HashData(Encoding.UTF8.GetBytes(schemaJson))[..AvroContainerWriter.MarkerBytes];
+            var file = new AvroContainerWriter(to, codec, marker);
+            file.WriteHeader(schemaJson);
             var block = new ArrayBufferWriter<byte>(2 * BlockBytes);
             var count = 0;
             foreach (var row in rows.Values)

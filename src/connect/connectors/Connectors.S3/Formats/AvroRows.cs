@@ -16,11 +16,11 @@ internal static class AvroRows
         encoder.Flush();
     }
 
-    private static void Write(ref AvroEncoder to, Schema schema, object? value)
+    private static void Write(ref AvroEncoder encoder, Schema schema, object? value)
     {
         if (schema.IsOptional)
         {
-            to.WriteBranch(value is null ? 0 : 1);
+            encoder.WriteBranch(value is null ? 0 : 1);
             if (value is null)
             {
                 return;
@@ -30,69 +30,69 @@ internal static class AvroRows
         switch (value)
         {
             case bool flag:
-                to.WriteBoolean(flag);
+                encoder.WriteBoolean(flag);
                 break;
             case sbyte number:
-                to.WriteLong(number);
+                encoder.WriteLong(number);
                 break;
             case short number:
-                to.WriteLong(number);
+                encoder.WriteLong(number);
                 break;
             case int number:
-                to.WriteLong(number);
+                encoder.WriteLong(number);
                 break;
             case long number:
-                to.WriteLong(number);
+                encoder.WriteLong(number);
                 break;
             case float number:
-                to.WriteFloat(number);
+                encoder.WriteFloat(number);
                 break;
             case double number:
-                to.WriteDouble(number);
+                encoder.WriteDouble(number);
                 break;
             case string text:
-                to.WriteString(text);
+                encoder.WriteString(text);
                 break;
             case byte[] bytes:
-                to.WriteBytes(bytes);
+                encoder.WriteBytes(bytes);
                 break;
             case BigDecimal number:
-                to.WriteBytes(number.WithScale(LogicalTypes.ScaleOf(schema)).Unscaled.ToByteArray(isBigEndian: true));
+                encoder.WriteBytes(number.WithScale(LogicalTypes.ScaleOf(schema)).Unscaled.ToByteArray(isBigEndian: true));
                 break;
             case DateOnly date:
-                to.WriteLong(date.DayNumber - Epoch);
+                encoder.WriteLong(date.DayNumber - Epoch);
                 break;
             case TimeOnly time:
-                to.WriteLong(time.Ticks / TimeSpan.TicksPerMillisecond);
+                encoder.WriteLong(time.Ticks / TimeSpan.TicksPerMillisecond);
                 break;
             case DateTime time:
-                to.WriteLong(new DateTimeOffset(time.Ticks, TimeSpan.Zero).ToUnixTimeMilliseconds());
+                encoder.WriteLong(new DateTimeOffset(time.Ticks, TimeSpan.Zero).ToUnixTimeMilliseconds());
                 break;
             case object?[] fields when schema.Type == SchemaType.Struct:
                 for (var i = 0; i < fields.Length; i++)
                 {
-                    Write(ref to, schema.Fields[i].Schema, fields[i]);
+                    Write(ref encoder, schema.Fields[i].Schema, fields[i]);
                 }
 
                 break;
             case object?[] list:
-                to.BeginItems(list.Length);
+                encoder.BeginItems(list.Length);
                 foreach (var item in list)
                 {
-                    Write(ref to, schema.ValueSchema!, item);
+                    Write(ref encoder, schema.ValueSchema!, item);
                 }
 
-                to.EndItems();
+                encoder.EndItems();
                 break;
             case KeyValuePair<object, object?>[] map:
-                to.BeginItems(map.Length);
+                encoder.BeginItems(map.Length);
                 foreach (var (key, item) in map)
                 {
-                    Write(ref to, schema.KeySchema!, key);
-                    Write(ref to, schema.ValueSchema!, item);
+                    Write(ref encoder, schema.KeySchema!, key);
+                    Write(ref encoder, schema.ValueSchema!, item);
                 }
 
-                to.EndItems();
+                encoder.EndItems();
                 break;
             default:
                 throw new DataException($"{schema} has no value, and its schema is not optional.");

@@ -17,23 +17,20 @@ internal sealed record ObjectPart(string Suffix, RecordFormat Format, bool IsVal
     /// <exception cref="ConfigException">A setting is wrong.</exception>
     public static IReadOnlyList<ObjectPart> From(ConfigValues config, StoreKind kind)
     {
-        List<ObjectPart> parts =
-        [
-            new("", FormatOf(config, kind, FormatConfig.Values), true, record => new SchemaAndValue(record.ValueSchema, record.Value))
-        ];
+        var valueFormat = FormatOf(config, kind, FormatConfig.Values);
+        List<ObjectPart> parts = [new("", valueFormat, IsValue: true, GetValue)];
         if (config.GetBoolean(FormatConfig.StoresKeys))
         {
             var format = FormatOf(config, kind, FormatConfig.KeysFormat);
-            parts.Add(
-                new ObjectPart(".keys", format, false, format.NeedsFields ? KeyInField : record => new SchemaAndValue(record.KeySchema, record.Key)));
+            Func<SinkRecord, SchemaAndValue> view = format.NeedsFields ? KeyInField : GetKey;
+            parts.Add(new ObjectPart(".keys", format, IsValue: false, view));
         }
 
         if (config.GetBoolean(FormatConfig.StoresHeaders))
         {
             var format = FormatOf(config, kind, FormatConfig.Headers);
-            parts.Add(
-                new ObjectPart(
-                    ".headers", format, false, format is AvroFormat ? record => new SchemaAndValue(HeaderList, HeadersOf(record)) : HeadersInField));
+            Func<SinkRecord, SchemaAndValue> view = format is AvroFormat ? GetHeaders : HeadersInField;
+            parts.Add(new ObjectPart(".headers", format, IsValue: false, view));
         }
 
         return parts;
@@ -48,6 +45,12 @@ internal sealed record ObjectPart(string Suffix, RecordFormat Format, bool IsVal
         _ => new JsonFormat(
             StreamCompression.From(config, kind), config.GetString(FormatConfig.Decimals).Equals("NUMERIC", StringComparison.OrdinalIgnoreCase)),
     };
+
+    private static SchemaAndValue GetValue(SinkRecord record) => new(record.ValueSchema, record.Value);
+
+    private static SchemaAndValue GetKey(SinkRecord record) => new(record.KeySchema, record.Key);
+
+    private static SchemaAndValue GetHeaders(SinkRecord record) => new(HeaderList, HeadersOf(record));
 
     private static SchemaAndValue KeyInField(SinkRecord record)
     {
