@@ -6,9 +6,9 @@ namespace Milena.Connectors.S3;
 /// <summary>
 /// Buffers the values of one field until their row group is written. Definition and repetition levels locate them in nested values, as in Dremel.
 /// </summary>
-internal abstract class ParquetColumn(DataField place)
+internal abstract class ParquetColumn(DataField dataField)
 {
-    public DataField Field => place;
+    public DataField Field => dataField;
 
     protected List<int> Definitions { get; } = [];
 
@@ -16,7 +16,7 @@ internal abstract class ParquetColumn(DataField place)
 
     public virtual void Add(object value, int repetition)
     {
-        Definitions.Add(place.MaxDefinitionLevel);
+        Definitions.Add(dataField.MaxDefinitionLevel);
         Repetitions.Add(repetition);
     }
 
@@ -31,7 +31,7 @@ internal abstract class ParquetColumn(DataField place)
     public abstract Task WriteAsync(ParquetRowGroupWriter group, CancellationToken cancellation);
 }
 
-internal sealed class ParquetColumn<T>(DataField place, Func<object, T> convert) : ParquetColumn(place)
+internal sealed class ParquetColumn<T>(DataField dataField, Func<object, T> convert) : ParquetColumn(dataField)
     where T : struct
 {
     private readonly List<T> _values = [];
@@ -44,17 +44,18 @@ internal sealed class ParquetColumn<T>(DataField place, Func<object, T> convert)
 
     public override async Task WriteAsync(ParquetRowGroupWriter group, CancellationToken cancellation)
     {
-        await group.WriteAllPartsAsync<T>(
-            Field, _values.ToArray(), LevelsOf(Definitions, Field.MaxDefinitionLevel), LevelsOf(Repetitions, Field.MaxRepetitionLevel), cancellation);
+        var definitions = LevelsOf(Definitions, Field.MaxDefinitionLevel);
+        var repetitions = LevelsOf(Repetitions, Field.MaxRepetitionLevel);
+        await group.WriteAllPartsAsync<T>(Field, _values.ToArray(), definitions, repetitions, cancellation);
         _values.Clear();
         Definitions.Clear();
         Repetitions.Clear();
     }
 
     /// <returns>Null where all are the same, which the file then leaves out.</returns>
-    private static ReadOnlyMemory<int>? LevelsOf(List<int> levels, int highest)
+    private static ReadOnlyMemory<int>? LevelsOf(List<int> levels, int maxLevel)
     {
-        if (highest == 0)
+        if (maxLevel == 0)
         {
             return null;
         }

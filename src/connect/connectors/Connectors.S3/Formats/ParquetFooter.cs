@@ -25,15 +25,28 @@ internal sealed class ParquetFooter(ParquetWriter writer)
     public void RestorePaths()
     {
         var elements = new Queue<SchemaElement>(_metadata.Schema);
-        var paths = PathsBelow(elements.Dequeue(), []).ToList();
+        var paths = new List<List<string>>();
+        CollectLeafPaths(elements.Dequeue(), []);
         foreach (var (column, path) in _metadata.RowGroups.SelectMany(group => group.Columns.Zip(paths)))
         {
             column.MetaData!.PathInSchema = path;
         }
 
-        IEnumerable<List<string>> PathsBelow(SchemaElement element, List<string> path) => element.NumChildren is int count and > 0
-            ? Enumerable.Range(0, count).Select(_ => elements.Dequeue()).SelectMany(child => PathsBelow(child, [.. path, child.Name]))
-            : [path];
+        // The schema lists its elements depth first, so an element's children are next in the queue.
+        void CollectLeafPaths(SchemaElement element, List<string> path)
+        {
+            var childCount = element.NumChildren ?? 0;
+            if (childCount <= 0)
+            {
+                paths.Add(path);
+            }
+
+            for (var i = 0; i < childCount; i++)
+            {
+                var child = elements.Dequeue();
+                CollectLeafPaths(child, [.. path, child.Name]);
+            }
+        }
     }
 
     private static object ReadField(object owner, string name) =>

@@ -96,21 +96,22 @@ internal sealed class ParquetFormat(string codec, IcebergTable? table = null) : 
                 footer.SetFieldIds([.. table.Stored.IdsOf(schema)]);
             }
 
-            var count = 0;
-            var began = 0L;
+            var rowsInGroup = 0;
+            var groupStart = 0L;
             foreach (var values in rows.Values)
             {
                 row.Add((object?[])values!);
-                count++;
-                if (rows.BytesRead() - began >= GroupBytes)
+                rowsInGroup++;
+                if (rows.BytesRead() - groupStart >= GroupBytes)
                 {
                     await WriteGroupAsync(writer, row, cancellation);
                     await to.SendPartsAsync(cancellation);
-                    (count, began) = (0, rows.BytesRead());
+                    rowsInGroup = 0;
+                    groupStart = rows.BytesRead();
                 }
             }
 
-            if (count > 0)
+            if (rowsInGroup > 0)
             {
                 await WriteGroupAsync(writer, row, cancellation);
             }

@@ -88,16 +88,17 @@ internal sealed class ParquetRow
             case object?[] { Length: > 0 } items:
                 for (var i = 0; i < items.Length; i++)
                 {
-                    Add(node.Inner[0], items[i], definition + 1, i == 0 ? repetition : node.Field.MaxRepetitionLevel);
+                    var itemRepetition = i == 0 ? repetition : node.Field.MaxRepetitionLevel;
+                    Add(node.Inner[0], items[i], definition + 1, itemRepetition);
                 }
 
                 break;
             case KeyValuePair<object, object?>[] { Length: > 0 } entries:
                 for (var i = 0; i < entries.Length; i++)
                 {
-                    var at = i == 0 ? repetition : node.Field.MaxRepetitionLevel;
-                    Add(node.Inner[0], entries[i].Key, definition + 1, at);
-                    Add(node.Inner[1], entries[i].Value, definition + 1, at);
+                    var entryRepetition = i == 0 ? repetition : node.Field.MaxRepetitionLevel;
+                    Add(node.Inner[0], entries[i].Key, definition + 1, entryRepetition);
+                    Add(node.Inner[1], entries[i].Value, definition + 1, entryRepetition);
                 }
 
                 break;
@@ -151,19 +152,8 @@ internal sealed class ParquetRow
     {
         (LogicalTypes.Date, SchemaType.Int32) =>
             new ParquetColumn<DateOnly>(new DataField(name, typeof(DateOnly), isOptional), value => (DateOnly)value),
-        (LogicalTypes.Time, SchemaType.Int32) when _hasMicroseconds =>
-            new ParquetColumn<long>(
-                new TimeDataField(name, TimeUnitPrecision.Micros, isOptional),
-                value => value is int ms ? ms * 1000L : ((TimeOnly)value).Ticks / TimeSpan.TicksPerMicrosecond),
-        (LogicalTypes.Timestamp, SchemaType.Int64) when _hasMicroseconds =>
-            new ParquetColumn<DateTime>(
-                new DateTimeDataField(name, DateTimeFormat.DateAndTimeMicros, isNullable: isOptional), value => (DateTime)value),
-        (LogicalTypes.Time, SchemaType.Int32) =>
-            new ParquetColumn<int>(
-                new TimeDataField(name, TimeUnitPrecision.Millis, isOptional),
-                value => value as int? ?? (int)(((TimeOnly)value).Ticks / TimeSpan.TicksPerMillisecond)),
-        (LogicalTypes.Timestamp, SchemaType.Int64) =>
-            new ParquetColumn<DateTime>(new DateTimeDataField(name, DateTimeFormat.DateAndTime, isNullable: isOptional), value => (DateTime)value),
+        (LogicalTypes.Time, SchemaType.Int32) => CreateTimeColumn(name, isOptional),
+        (LogicalTypes.Timestamp, SchemaType.Int64) => CreateTimestampColumn(name, isOptional),
         (LogicalTypes.Decimal, SchemaType.Bytes) when IsText(schema) => new ParquetColumn<ReadOnlyMemory<char>>(
             new DataField(name, typeof(string), isOptional), value => ((BigDecimal)value).ToString().TrimEnd('0').TrimEnd('.').AsMemory()),
         (LogicalTypes.Decimal, SchemaType.Bytes) => DecimalColumnOf(name, LogicalTypes.ScaleOf(schema), isOptional),
@@ -178,14 +168,41 @@ internal sealed class ParquetRow
         _ => new ParquetColumn<ReadOnlyMemory<byte>>(new DataField(name, typeof(byte[]), isOptional, isArray: false), value => (byte[])value),
     };
 
-    private static ParquetColumn<Parquet.Data.BigDecimal> DecimalColumnOf(string name, int scale, bool isOptional) =>
-        scale is >= 0 and <= DecimalDigits
-            ? new(
-                new BigDecimalDataField(name, DecimalDigits, scale, isOptional),
-                value => new Parquet.Data.BigDecimal(((BigDecimal)value).WithScale(scale).Unscaled, DecimalDigits, scale))
-            : throw new DataException(
+    private ParquetColumn CreateTimeColumn(string name, bool isOptional)
+    {
+        if (_hasMicroseconds)
+        {
+            return new ParquetColumn<long>(new TimeDataField(name, TimeUnitPrecision.Micros, isOptional), ToMicros);
+        }
+
+        return new ParquetColumn<int>(new TimeDataField(name, TimeUnitPrecision.Millis, isOptional), ToMillis);
+
+        static long ToMicros(object time) =>
+            time is int ms ? ms * 1000L : ((TimeOnly)time).Ticks / TimeSpan.TicksPerMicrosecond;
+
+        static int ToMillis(object time) =>
+            time is int ms ? ms : (int)(((TimeOnly)time).Ticks / TimeSpan.TicksPerMillisecond);
+    }
+
+    private ParquetColumn<DateTime> CreateTimestampColumn(string name, bool isOptional)
+    {
+        var format = _hasMicroseconds ? DateTimeFormat.DateAndTimeMicros : DateTimeFormat.DateAndTime;
+        return new(new DateTimeDataField(name, format, isNullable: isOptional), value => (DateTime)value);
+    }
+
+    private static ParquetColumn<Parquet.Data.BigDecimal> DecimalColumnOf(string name, int scale, bool isOptional)
+    {
+        if (scale is < 0 or > DecimalDigits)
+        {
+            throw new DataException(
                 $"Parquet has decimals with up to {DecimalDigits} digits, "
                 + $"and the field '{name}' has {scale.ToString(CultureInfo.InvariantCulture)} behind the point.");
+        }
+
+        return new(
+            new BigDecimalDataField(name, DecimalDigits, scale, isOptional),
+            value => new Parquet.Data.BigDecimal(((BigDecimal)value).WithScale(scale).Unscaled, DecimalDigits, scale));
+    }
 
     /// <param name="Column">Null for nested values.</param>
     private sealed record Node(Field Field, ParquetColumn? Column, List<Node> Inner);

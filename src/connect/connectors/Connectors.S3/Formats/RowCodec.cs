@@ -12,6 +12,7 @@ namespace Milena.Connectors.S3;
 internal static class RowCodec
 {
     private const int MaxNesting = 200;
+    private const int MaxVarintBytes = 10;
 
     private enum Tag : byte
     {
@@ -92,17 +93,7 @@ internal static class RowCodec
                 to.Write(bytes);
                 break;
             case BigDecimal number:
-                var scaled = schema is null ? number : number.WithScale(LogicalTypes.ScaleOf(schema));
-                if (format.MaxDigits(schema) is { } maxDigits && BigInteger.Abs(scaled.Unscaled) >= BigInteger.Pow(10, maxDigits))
-                {
-                    throw new DataException(
-                        $"{number} has more than the {maxDigits} digits that the format holds. The transform Cast can make a string of its field.");
-                }
-
-                var digits = scaled.Unscaled.ToByteArray();
-                PutNumber(to, Tag.Decimal, scaled.Scale);
-                PutNumber(to, digits.Length);
-                to.Write(digits);
+                WriteDecimal(to, schema, number, format);
                 break;
             case DateOnly date:
                 PutNumber(to, Tag.Date, date.DayNumber);
@@ -118,10 +109,12 @@ internal static class RowCodec
                 for (var i = 0; i < fields.Schema.Fields.Count; i++)
                 {
                     var field = fields.Schema.Fields[i];
-                    var item = fields[i]
-                        ?? (field.Schema.IsOptional
-                            ? null
-                            : throw new DataException($"The field '{field.Name}' has no value, and its schema is not optional."));
+                    var item = fields[i];
+                    if (item is null && !field.Schema.IsOptional)
+                    {
+                        throw new DataException($"The field '{field.Name}' has no value, and its schema is not optional.");
+                    }
+
                     Write(to, field.Schema, item, format, depth + 1);
                 }
 
@@ -172,7 +165,7 @@ internal static class RowCodec
             Tag.Int64 => number,
             Tag.Text => ReadText(from, (int)number),
             Tag.Bytes => from.ReadBytes((int)number),
-            Tag.Decimal => new BigDecimal(new BigInteger(from.ReadBytes((int)from.Read7BitEncodedInt64())), (int)number),
+            Tag.Decimal => ReadDecimal(from, scale: (int)number),
             Tag.Date => DateOnly.FromDayNumber((int)number),
             Tag.Time => new TimeOnly(number),
             Tag.Timestamp => new DateTime(number, DateTimeKind.Utc),
@@ -180,6 +173,27 @@ internal static class RowCodec
             Tag.Map => ReadMap(from, (int)number),
             _ => throw new InvalidDataException($"There is no value of the type {tag}."),
         };
+    }
+
+    private static void WriteDecimal(IBufferWriter<byte> to, Schema? schema, BigDecimal number, TableContent format)
+    {
+        var scaled = schema is null ? number : number.WithScale(LogicalTypes.ScaleOf(schema));
+        if (format.MaxDigits(schema) is { } maxDigits && BigInteger.Abs(scaled.Unscaled) >= BigInteger.Pow(10, maxDigits))
+        {
+            throw new DataException(
+                $"{number} has more than the {maxDigits} digits that the format holds. The transform Cast can make a string of its field.");
+        }
+
+        var digits = scaled.Unscaled.ToByteArray();
+        PutNumber(to, Tag.Decimal, scaled.Scale);
+        PutNumber(to, digits.Length);
+        to.Write(digits);
+    }
+
+    private static BigDecimal ReadDecimal(BinaryReader from, int scale)
+    {
+        var length = (int)from.Read7BitEncodedInt64();
+        return new BigDecimal(new BigInteger(from.ReadBytes(length)), scale);
     }
 
     private static string ReadText(BinaryReader from, int length)
@@ -228,7 +242,7 @@ internal static class RowCodec
     /// <summary>Seven bits in each byte, as <see cref="BinaryReader"/> has them.</summary>
     private static void PutNumber(IBufferWriter<byte> to, long number)
     {
-        var span = to.GetSpan(10);
+        var span = to.GetSpan(MaxVarintBytes);
         var count = 0;
         var rest = (ulong)number;
         for (; rest > 0x7F; rest >>= 7)

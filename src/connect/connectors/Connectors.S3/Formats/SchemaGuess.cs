@@ -37,34 +37,32 @@ internal static class SchemaGuess
             return known ?? Unknown;
         }
 
-        known = ReferenceEquals(known, Unknown) ? null : known;
-        var found = value switch
+        if (ReferenceEquals(known, Unknown))
         {
-            IReadOnlyDictionary<object, object?> map =>
-                known is { Type: not SchemaType.Struct } ? throw Contradicts("an object") : WidenFields(known, map, keepsDigits, place),
-            IReadOnlyList<object?> list =>
-                known is { Type: not SchemaType.Array } ? throw Contradicts("a list") : WidenItems(known, list, keepsDigits, place),
-            long number when keepsDigits && (Int128)(double)number != number =>
-                known?.Type == SchemaType.Float64 ? throw Contradicts("a whole number with more digits than a fraction holds") : Large,
-            sbyte or short or int or long => known?.Type == SchemaType.Float64 || IsLarge(known) ? known! : Whole,
-            float or double => Fraction,
-            bool => Flag,
-            string => Text,
-            byte[] => Bytes,
-            BigDecimal number => LogicalTypes.DecimalSchema(number.Scale).Optional(),
-            DateOnly => Date,
-            TimeOnly => Time,
-            DateTime => Timestamp,
-            _ => throw new DataException($"{place} is {value.GetType().Name}, for which there is no type."),
-        };
-        return known is null || found.Type is SchemaType.Struct or SchemaType.Array
-            || (ReferenceEquals(known, Whole) && (ReferenceEquals(found, Fraction) || IsLarge(found)))
-            ? found
-            : known.Equals(found) ? known
-            : throw Contradicts(found.ToString());
+            known = null;
+        }
 
-        DataException Contradicts(string what) =>
-            new($"{place} is {what} here, and was {known} in a record before it. Records without a schema must agree on the types of their fields.");
+        if (value is IReadOnlyDictionary<object, object?> map)
+        {
+            if (known is { Type: not SchemaType.Struct })
+            {
+                throw CreateConflictError(place, "an object", known);
+            }
+
+            return WidenFields(known, map, keepsDigits, place);
+        }
+
+        if (value is IReadOnlyList<object?> list)
+        {
+            if (known is { Type: not SchemaType.Array })
+            {
+                throw CreateConflictError(place, "a list", known);
+            }
+
+            return WidenItems(known, list, keepsDigits, place);
+        }
+
+        return WidenScalar(known, value, keepsDigits, place);
     }
 
     public static bool IsUnknown(Schema schema) => ReferenceEquals(schema, Unknown);
@@ -93,6 +91,46 @@ internal static class SchemaGuess
         _ => value,
     };
 
+    private static Schema WidenScalar(Schema? known, object value, bool keepsDigits, string place)
+    {
+        var wasDouble = known?.Type == SchemaType.Float64;
+        var isLargeInteger = keepsDigits && value is long integer && (Int128)(double)integer != integer;
+        if (isLargeInteger && wasDouble)
+        {
+            throw CreateConflictError(place, "a whole number with more digits than a fraction holds", known);
+        }
+
+        var inferred = value switch
+        {
+            long when isLargeInteger => Large,
+            sbyte or short or int or long => wasDouble || IsLarge(known) ? known! : Whole,
+            float or double => Fraction,
+            bool => Flag,
+            string => Text,
+            byte[] => Bytes,
+            BigDecimal number => LogicalTypes.DecimalSchema(number.Scale).Optional(),
+            DateOnly => Date,
+            TimeOnly => Time,
+            DateTime => Timestamp,
+            _ => throw new DataException($"{place} is {value.GetType().Name}, for which there is no type."),
+        };
+        var widensInteger = ReferenceEquals(known, Whole) && (ReferenceEquals(inferred, Fraction) || IsLarge(inferred));
+        if (known is null || widensInteger)
+        {
+            return inferred;
+        }
+
+        if (!known.Equals(inferred))
+        {
+            throw CreateConflictError(place, inferred.ToString(), known);
+        }
+
+        return known;
+    }
+
+    private static DataException CreateConflictError(string place, string actual, Schema? known) =>
+        new($"{place} is {actual} here, and was {known} in a record before it. Records without a schema must agree on the types of their fields.");
+
     private static Schema WidenFields(Schema? known, IReadOnlyDictionary<object, object?> map, bool keepsDigits, string place)
     {
         List<Field>? fields = null;
@@ -118,9 +156,18 @@ internal static class SchemaGuess
             }
         }
 
-        return fields is null ? known! : fields.Count <= MaxFields
-            ? Schema.OfStruct(null, fields).Optional()
-            : throw new DataException($"{place} has fields with more than {MaxFields} different names. That needs a schema, in which it is a map.");
+        if (fields is null)
+        {
+            return known!;
+        }
+
+        if (fields.Count > MaxFields)
+        {
+            throw new DataException(
+                $"{place} has fields with more than {MaxFields} different names. That needs a schema, in which it is a map.");
+        }
+
+        return Schema.OfStruct(null, fields).Optional();
     }
 
     private static Schema WidenItems(Schema? known, IReadOnlyList<object?> list, bool keepsDigits, string place)
@@ -131,7 +178,12 @@ internal static class SchemaGuess
             items = Widen(items, item, keepsDigits, $"{place}, in its list,");
         }
 
-        return known is not null && ReferenceEquals(items, known.ValueSchema) ? known : Schema.OfArray(items ?? Unknown).Optional();
+        if (known is not null && ReferenceEquals(items, known.ValueSchema))
+        {
+            return known;
+        }
+
+        return Schema.OfArray(items ?? Unknown).Optional();
     }
 
     private static object?[] FitFields(Schema schema, KeyValuePair<object, object?>[] map)

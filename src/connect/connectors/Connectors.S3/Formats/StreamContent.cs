@@ -15,8 +15,8 @@ internal abstract class StreamContent(StreamCompression compression) : ObjectCon
             return;
         }
 
-        await using var packed = new GZipStream(to, new ZLibCompressionOptions { CompressionLevel = level }, leaveOpen: true);
-        await source.CopyToAsync(packed, StagingArea.BlockBytes, cancellation);
+        await using var gzip = new GZipStream(to, new ZLibCompressionOptions { CompressionLevel = level }, leaveOpen: true);
+        await source.CopyToAsync(gzip, StagingArea.BlockBytes, cancellation);
     }
 }
 

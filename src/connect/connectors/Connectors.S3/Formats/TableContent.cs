@@ -23,7 +23,16 @@ internal abstract class TableContent : ObjectContent
     /// <summary>The maximum precision of a decimal; null for no limit.</summary>
     public abstract int? MaxDigits(Schema? schema);
 
-    public sealed override bool Takes(Schema? schema) => schema is null || (_guessed is null && (_given?.Equals(schema) ?? true));
+    public sealed override bool Takes(Schema? schema)
+    {
+        if (schema is null)
+        {
+            return true;
+        }
+
+        var matchesDeclared = _given is null || _given.Equals(schema);
+        return _guessed is null && matchesDeclared;
+    }
 
     public sealed override void Add(Schema? schema, object? value, IBufferWriter<byte> to)
     {
@@ -61,7 +70,11 @@ internal abstract class TableContent : ObjectContent
     }
 
     /// <summary>Decides the schema with which the values are written. Call it after the last value.</summary>
-    public Schema SealSchema() => _sealed = _given ?? Complete(_guessed!);
+    public Schema SealSchema()
+    {
+        _sealed = _given ?? Complete(_guessed!);
+        return _sealed;
+    }
 
     public sealed override async Task WriteAsync(StagedBytes waiting, int count, ObjectUpload to, CancellationToken cancellation)
     {
@@ -69,7 +82,8 @@ internal abstract class TableContent : ObjectContent
         await using var buffered = new BufferedStream(source, StagingArea.BlockBytes);
         using var reader = new BinaryReader(buffered, Encoding.UTF8);
         var schema = _sealed ?? SealSchema();
-        await WriteAsync(schema, new Rows(Enumerable.Range(0, count).Select(_ => Read(schema, reader)), () => source.Position), to, cancellation);
+        var values = Enumerable.Range(0, count).Select(_ => Read(schema, reader));
+        await WriteAsync(schema, new Rows(values, BytesRead: () => source.Position), to, cancellation);
     }
 
     /// <exception cref="DataException">The format cannot represent the schema.</exception>

@@ -14,7 +14,7 @@ internal sealed record TableColumn(int Id, IReadOnlyList<string> Path)
 /// <summary>Finds columns that make a whole table unreadable for query engines. A column is never removed, so it must not get in.</summary>
 internal static class ColumnNames
 {
-    /// <summary>Each level takes up to three in the JSON of the metadata, whose readers have limits.</summary>
+    /// <summary>Each level of columns takes up to three levels in the metadata's JSON, whose readers limit the depth.</summary>
     public const int MaxDepth = 32;
 
     /// <summary>Trino adds hidden columns with these names to each table.</summary>

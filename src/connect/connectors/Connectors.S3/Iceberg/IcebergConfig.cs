@@ -15,7 +15,7 @@ internal static class IcebergConfig
         new(Folder, ConfigType.String, "The folder for the tables' metadata. Each table has a folder in it.")
         {
             Default = "iceberg", Group = Group, IsVisible = IsEnabled,
-            FindProblem = value => ((string)value).Trim('/').Split('/').Any(part => part is "" or "." or "..") ? "It must be a folder's name" : null,
+            FindProblem = FindFolderProblem,
         },
         new(KeptVersions, ConfigType.Int, "How many commits of a table keep their metadata. A query must be planned before so many others follow.")
         {
@@ -24,10 +24,21 @@ internal static class IcebergConfig
         },
     ];
 
-    public static ConfigProblem? FindProblem(ConfigValues config) =>
-        IsEnabled(config) && SinkConfig.ClassName(config.GetString(FormatConfig.Values)) != FormatConfig.Parquet
-            ? new ConfigProblem(Enabled, $"Iceberg tables need {FormatConfig.Values}={FormatConfig.Parquet}.")
-            : null;
+    public static ConfigProblem? FindProblem(ConfigValues config)
+    {
+        if (IsEnabled(config) && SinkConfig.ClassName(config.GetString(FormatConfig.Values)) != FormatConfig.Parquet)
+        {
+            return new ConfigProblem(Enabled, $"Iceberg tables need {FormatConfig.Values}={FormatConfig.Parquet}.");
+        }
+
+        return null;
+    }
+
+    private static string? FindFolderProblem(object value)
+    {
+        var segments = ((string)value).Trim('/').Split('/');
+        return segments.Any(segment => segment is "" or "." or "..") ? "It must be a folder's name" : null;
+    }
 
     private static bool IsEnabled(ConfigValues config) => "true".Equals(config.Find(Enabled), StringComparison.OrdinalIgnoreCase);
 }

@@ -12,6 +12,7 @@ internal sealed class IcebergTable(TableFolder folder)
     /// <summary>A manifest with so many files is not merged again.</summary>
     private const int FullManifest = 5000;
 
+    private const int BackoffStepMs = 20;
     private const int MaxBackoffMs = 1000;
 
     private TableVersion? _version;
@@ -26,7 +27,11 @@ internal sealed class IcebergTable(TableFolder folder)
 
     /// <summary>Reserves the columns of an open object, so that a record that contradicts them is rejected, and not its whole object.</summary>
     /// <exception cref="DataException">The table cannot take the schema.</exception>
-    public void Plan(Schema schema, bool isGuessed) => Planned = Planned.With(schema, isGuessed ? Stored.LastId : null);
+    public void Plan(Schema schema, bool isGuessed)
+    {
+        int? lastStoredId = isGuessed ? Stored.LastId : null;
+        Planned = Planned.With(schema, lastStoredId);
+    }
 
     public async Task<TableVersion> LoadAsync(CancellationToken cancellation)
     {
@@ -50,32 +55,61 @@ internal sealed class IcebergTable(TableFolder folder)
 
     /// <summary>Commits the columns of files before these are written: a file holds field ids, and only a commit makes an id certain.</summary>
     /// <exception cref="ConnectException">Another task has added a column that the files contradict.</exception>
-    public Task AddColumnsAsync(IReadOnlyList<Schema> files, CancellationToken cancellation) => Widen(Stored, files) == Stored
-        ? Task.CompletedTask
-        : CommitAsync(version => Widen(version.Schema, files) is var wider && wider != version.Schema ? new(wider, []) : null, cancellation);
+    public Task AddColumnsAsync(IReadOnlyList<Schema> files, CancellationToken cancellation)
+    {
+        if (Widen(Stored, files) == Stored)
+        {
+            return Task.CompletedTask;
+        }
+
+        return CommitWithRetriesAsync(FindChange, cancellation);
+
+        TableChange? FindChange(TableVersion version)
+        {
+            var wider = Widen(version.Schema, files);
+            return wider == version.Schema ? null : new TableChange(wider, Files: []);
+        }
+    }
 
     /// <summary>Adds files and moves a partition's mark in one step. May be called again with the same arguments after a failure.</summary>
     /// <param name="expected">The mark that the table had when the task read the files' first record.</param>
     /// <exception cref="ConnectException">Another task has moved the mark.</exception>
-    public Task CommitAsync(IReadOnlyList<DataFile> files, SinkPartition partition, Mark? expected, Mark mark, CancellationToken cancellation) =>
-        CommitAsync(
-            version => version.FindMark(partition) switch
+    public Task CommitAsync(IReadOnlyList<DataFile> files, SinkPartition partition, Mark? expected, Mark mark, CancellationToken cancellation)
+    {
+        return CommitWithRetriesAsync(FindChange, cancellation);
+
+        TableChange? FindChange(TableVersion version)
+        {
+            var current = version.FindMark(partition);
+            if (current == mark)
             {
-                var found when found == mark => null,
-                var found when found == expected => new TableChange(version.Schema, files, (partition, mark)),
-                _ => throw new ConnectException(
+                return null;
+            }
+
+            if (current != expected)
+            {
+                throw new ConnectException(
                     $"Another task has written records of {partition.Topic}-{partition.Partition} into the table {Location}. "
-                    + "This task continues behind them when it restarts."),
-            },
-            cancellation);
+                    + "This task continues behind them when it restarts.");
+            }
+
+            return new TableChange(version.Schema, files, (partition, mark));
+        }
+    }
 
     /// <param name="findChange">What a version still lacks; null for nothing.</param>
-    private async Task CommitAsync(Func<TableVersion, TableChange?> findChange, CancellationToken cancellation)
+    private async Task CommitWithRetriesAsync(Func<TableVersion, TableChange?> findChange, CancellationToken cancellation)
     {
         // A created version counts only when it is found from the hint: a task that has stalled may have created one that was deleted long ago.
         long? created = null;
-        for (var tries = 0; await LoadAsync(cancellation) is var version && findChange(version) is { } change; tries++)
+        for (var attempt = 1; ; attempt++)
         {
+            var version = await LoadAsync(cancellation);
+            if (findChange(version) is not { } change)
+            {
+                break;
+            }
+
             var (next, written) = await PrepareAsync(version, change, cancellation);
             created = await folder.TryCreateAsync(next, cancellation) ? next.Number : null;
             if (created is not null)
@@ -90,10 +124,14 @@ internal sealed class IcebergTable(TableFolder folder)
                 await Task.WhenAll(written.Select(address => folder.DeleteAsync(address, cancellation)));
             }
 
-            await Task.Delay(Random.Shared.Next(Math.Min(MaxBackoffMs, 20 * (tries + 1))), cancellation);
+            var backoffMs = Math.Min(MaxBackoffMs, BackoffStepMs * attempt);
+            await Task.Delay(Random.Shared.Next(backoffMs), cancellation);
         }
 
-        await (created is { } number ? folder.CleanAsync(number, cancellation) : Task.CompletedTask);
+        if (created is { } number)
+        {
+            await folder.CleanAsync(number, cancellation);
+        }
     }
 
     /// <returns>The next version, and the addresses of the files that were written for it.</returns>
@@ -103,25 +141,31 @@ internal sealed class IcebergTable(TableFolder folder)
         var snapshot = Random.Shared.NextInt64(1, long.MaxValue);
         var sequence = version.Number + 1;
         var written = new List<string>();
-        var manifests = version.ManifestList is { } list ? Manifests.ReadList(await folder.ReadAsync(list, cancellation)).ToList() : [];
+        var manifests = new List<Manifest>();
+        if (version.ManifestList is { } list)
+        {
+            manifests.AddRange(Manifests.ReadList(await folder.ReadAsync(list, cancellation)));
+        }
+
         if (change.Files.Count > 0)
         {
-            var merged = manifests.FindAll(manifest => manifest.Files < FullManifest) is { Count: >= MergedManifests } small ? small : [];
-            var existing = (await Task.WhenAll(merged.Select(manifest => folder.ReadAsync(manifest.Path, cancellation))))
-                .SelectMany(Manifests.ReadEntries).ToList();
+            var small = manifests.FindAll(manifest => manifest.Files < FullManifest);
+            var merged = small.Count >= MergedManifests ? small : [];
+            var contents = await Task.WhenAll(merged.Select(manifest => folder.ReadAsync(manifest.Path, cancellation)));
+            var existing = contents.SelectMany(Manifests.ReadEntries).ToList();
             var added = change.Files.Select(file => new ManifestEntry(snapshot, sequence, folder.AddressOf(file.Name), file.Rows, file.Bytes))
                 .ToList();
             var bytes = Manifests.WriteEntries([.. existing, .. added], snapshot, change.Schema, version.IdOf(change.Schema));
             written.Add(await folder.PutAsync($"{snapshot}-m0.avro", bytes, cancellation));
             var leastSequence = existing.Concat(added).Min(entry => entry.Sequence);
             manifests.RemoveAll(merged.Contains);
-            manifests.Add(new Manifest(written[0], bytes.Length, sequence, leastSequence, snapshot, CountOf(added), CountOf(existing)));
+            manifests.Add(new Manifest(written[0], bytes.Length, sequence, leastSequence, snapshot, CountFilesAndRows(added), CountFilesAndRows(existing)));
         }
 
         written.Add(await folder.PutAsync($"snap-{snapshot}.avro", Manifests.WriteList(manifests, snapshot, sequence), cancellation));
         return (version.Append(snapshot, written[^1], change, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()), written);
 
-        static (long, long) CountOf(List<ManifestEntry> entries) => (entries.Count, entries.Sum(entry => entry.Rows));
+        static (long, long) CountFilesAndRows(List<ManifestEntry> entries) => (entries.Count, entries.Sum(entry => entry.Rows));
     }
 
     private TableSchema Widen(TableSchema schema, IReadOnlyList<Schema> files)

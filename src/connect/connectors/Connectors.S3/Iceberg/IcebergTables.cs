@@ -22,19 +22,24 @@ internal sealed class IcebergTables(ISinkTaskContext context, ConfigValues confi
     {
         if (!_isChecked && !await bucket.HasConditionsAsync($"{_folder}/.probe-{Guid.NewGuid():N}", cancellation))
         {
-            var lack = $"{ObjectStore.Capitalize(bucket.Where)} has no conditional writes, so two tasks could overwrite each other's commits.";
+            var problem = $"{ObjectStore.Capitalize(bucket.Where)} has no conditional writes, so two tasks could overwrite each other's commits.";
             if (config.Settings.GetValueOrDefault("tasks.max")?.Trim() is not (null or "1"))
             {
-                throw new ConnectException($"{lack} Iceberg tables need tasks.max=1 there.");
+                throw new ConnectException($"{problem} Iceberg tables need tasks.max=1 there.");
             }
 
-            context.ReportStatus("iceberg", $"{lack} That includes a task that is cut off from the cluster, but still reaches the store.");
+            context.ReportStatus("iceberg", $"{problem} That includes a task that is cut off from the cluster, but still reaches the store.");
         }
 
         _isChecked = true;
-        return _tables.TryGetValue(topic, out var table)
-            ? table
-            : _tables[topic] = new IcebergTable(new TableFolder(bucket, $"{_folder}/{topic}", config.GetInt(IcebergConfig.KeptVersions)));
+        if (!_tables.TryGetValue(topic, out var table))
+        {
+            var folder = new TableFolder(bucket, $"{_folder}/{topic}", config.GetInt(IcebergConfig.KeptVersions));
+            table = new IcebergTable(folder);
+            _tables[topic] = table;
+        }
+
+        return table;
     }
 
     /// <summary>The format of the values in a table's objects.</summary>

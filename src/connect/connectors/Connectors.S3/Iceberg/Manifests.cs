@@ -60,41 +60,73 @@ internal static class Manifests
     /// <param name="snapshot">The snapshot that writes the manifest.</param>
     public static byte[] WriteEntries(IReadOnlyList<ManifestEntry> entries, long snapshot, TableSchema schema, int schemaId)
     {
-        const long Existing = 0, Added = 1, NotNull = 1, Data = 0;
-        return Write(
-            EntrySchema,
-            [
-                ("schema", schema.ToJson(schemaId).ToJsonString()), ("schema-id", $"{schemaId}"), ("partition-spec", "[]"),
-                ("partition-spec-id", "0"), ("content", "data"),
-            ],
-            [
-                .. entries.Select(entry => new object[]
-                {
-                    entry.Snapshot == snapshot ? Added : Existing, NotNull, entry.Snapshot, NotNull, entry.Sequence, NotNull, entry.Sequence,
-                    Data, entry.Path, "PARQUET", entry.Rows, entry.Bytes,
-                })
-            ]);
+        (string, string)[] metadata =
+        [
+            ("schema", schema.ToJson(schemaId).ToJsonString()),
+            ("schema-id", $"{schemaId}"),
+            ("partition-spec", "[]"),
+            ("partition-spec-id", "0"),
+            ("content", "data"),
+        ];
+        return Write(EntrySchema, metadata, [.. entries.Select(entry => EncodeEntry(entry, snapshot))]);
     }
 
     public static IEnumerable<ManifestEntry> ReadEntries(byte[] file) =>
-        Read(file, "nnnnnnnnttnn").Select(row => new ManifestEntry((long)row[2], (long)row[4], (string)row[8], (long)row[10], (long)row[11]));
+        Read(file, kinds: "nnnnnnnnttnn").Select(DecodeEntry);
 
-    public static byte[] WriteList(IEnumerable<Manifest> manifests, long snapshot, long sequence) => Write(
-        ListSchema,
-        [("snapshot-id", $"{snapshot}"), ("sequence-number", $"{sequence}")],
+    public static byte[] WriteList(IEnumerable<Manifest> manifests, long snapshot, long sequence)
+    {
+        (string, string)[] metadata = [("snapshot-id", $"{snapshot}"), ("sequence-number", $"{sequence}")];
+        return Write(ListSchema, metadata, [.. manifests.Select(EncodeManifest)]);
+    }
+
+    public static IEnumerable<Manifest> ReadList(byte[] file) =>
+        Read(file, kinds: "tnnnnnnnnnnnn").Select(DecodeManifest);
+
+    private static object[] EncodeEntry(ManifestEntry entry, long snapshot)
+    {
+        const long Existing = 0, Added = 1, NotNull = 1, Data = 0;
+        var status = entry.Snapshot == snapshot ? Added : Existing;
+        return
         [
-            .. manifests.Select(manifest => new object[]
-            {
-                manifest.Path, manifest.Bytes, 0L, 0L, manifest.Sequence, manifest.LeastSequence, manifest.Snapshot,
-                manifest.Added.Files, manifest.Existing.Files, 0L, manifest.Added.Rows, manifest.Existing.Rows, 0L,
-            })
-        ]);
+            status,
+            NotNull, entry.Snapshot,
+            NotNull, entry.Sequence,
+            NotNull, entry.Sequence,
+            Data, entry.Path, "PARQUET", entry.Rows, entry.Bytes,
+        ];
+    }
 
-    public static IEnumerable<Manifest> ReadList(byte[] file) => Read(file, "tnnnnnnnnnnnn").Select(row => new Manifest(
-        (string)row[0], (long)row[1], (long)row[4], (long)row[5], (long)row[6], ((long)row[7], (long)row[10]), ((long)row[8], (long)row[11])));
+    private static ManifestEntry DecodeEntry(object[] row) => new(
+        Snapshot: (long)row[2],
+        Sequence: (long)row[4],
+        Path: (string)row[8],
+        Rows: (long)row[10],
+        Bytes: (long)row[11]);
+
+    private static object[] EncodeManifest(Manifest manifest)
+    {
+        const long PartitionSpecId = 0, Data = 0, NoneDeleted = 0;
+        return
+        [
+            manifest.Path, manifest.Bytes, PartitionSpecId, Data,
+            manifest.Sequence, manifest.LeastSequence, manifest.Snapshot,
+            manifest.Added.Files, manifest.Existing.Files, NoneDeleted,
+            manifest.Added.Rows, manifest.Existing.Rows, NoneDeleted,
+        ];
+    }
+
+    private static Manifest DecodeManifest(object[] row) => new(
+        Path: (string)row[0],
+        Bytes: (long)row[1],
+        Sequence: (long)row[4],
+        LeastSequence: (long)row[5],
+        Snapshot: (long)row[6],
+        Added: (Files: (long)row[7], Rows: (long)row[10]),
+        Existing: (Files: (long)row[8], Rows: (long)row[11]));
 
     /// <param name="rows">Of strings and longs. Avro writes ints and the branches of unions as it writes longs.</param>
-    private static byte[] Write(string schema, (string Key, string Value)[] about, List<object[]> rows)
+    private static byte[] Write(string schema, (string Key, string Value)[] metadata, List<object[]> rows)
     {
         var block = new ArrayBufferWriter<byte>();
         var encoder = new AvroEncoder(block);
@@ -113,7 +145,7 @@ internal static class Manifests
         encoder.Flush();
         using var bytes = new MemoryStream();
         var file = new AvroContainerWriter(bytes, "null", RandomNumberGenerator.GetBytes(AvroContainerWriter.MarkerBytes));
-        file.WriteHeader(schema, [("format-version", "2"), .. about]);
+        file.WriteHeader(schema, [("format-version", "2"), .. metadata]);
         file.WriteBlock(rows.Count, block.WrittenMemory);
         return bytes.ToArray();
     }
@@ -122,21 +154,31 @@ internal static class Manifests
     private static List<object[]> Read(byte[] file, string kinds)
     {
         using var reader = new BinaryReader(new MemoryStream(file));
-        reader.ReadInt32();
-        for (var left = 2 * Number(); left > 0; left--)
+        SkipHeader();
+        var rowCount = ReadLong();
+        ReadLong(); // The size of the block.
+        return [.. Enumerable.Range(0, (int)rowCount).Select(_ => kinds.Select(ReadValue).ToArray())];
+
+        void SkipHeader()
         {
-            Text();
+            reader.ReadInt32(); // The magic number.
+            for (var keysAndValues = 2 * ReadLong(); keysAndValues > 0; keysAndValues--)
+            {
+                ReadString();
+            }
+
+            ReadLong(); // The end of the metadata.
+            reader.ReadBytes(AvroContainerWriter.MarkerBytes);
         }
 
-        var (_, _, count, _) = (Number(), reader.ReadBytes(AvroContainerWriter.MarkerBytes), Number(), Number());
-        return [.. Enumerable.Range(0, (int)count).Select(_ => kinds.Select(kind => kind == 't' ? Text() : (object)Number()).ToArray())];
+        object ReadValue(char kind) => kind == 't' ? ReadString() : ReadLong();
 
-        long Number()
+        long ReadLong()
         {
             var zigzag = reader.Read7BitEncodedInt64();
             return (zigzag >>> 1) ^ -(zigzag & 1);
         }
 
-        string Text() => Encoding.UTF8.GetString(reader.ReadBytes((int)Number()));
+        string ReadString() => Encoding.UTF8.GetString(reader.ReadBytes((int)ReadLong()));
     }
 }

@@ -17,7 +17,9 @@ internal sealed class PartitionFeed(IcebergTables tables)
         {
             _partition = new SinkPartition(record.Origin.Topic, record.Origin.Partition);
             var table = await tables.OpenAsync(record.Topic, cancellation);
-            progress = _ofTopics[record.Topic] = new Progress((await table.LoadAsync(cancellation)).FindMark(_partition));
+            var version = await table.LoadAsync(cancellation);
+            progress = new Progress(version.FindMark(_partition));
+            _ofTopics[record.Topic] = progress;
             if (table.Stored.FindProblem() is { } problem)
             {
                 tables.Context.ReportStatus(
@@ -26,24 +28,19 @@ internal sealed class PartitionFeed(IcebergTables tables)
             }
         }
 
-        var ms = record.Timestamp?.ToUnixTimeMilliseconds() ?? -1;
-        var isKnown = record.Origin.Offset < progress.SkipsBelow && ms <= progress.LatestMs;
+        var timestampMs = record.Timestamp?.ToUnixTimeMilliseconds() ?? -1;
+        var isKnown = record.Origin.Offset < progress.SkipsBelow && timestampMs <= progress.LatestMs;
         if (isKnown != progress.IsSkipping)
         {
             progress.IsSkipping = isKnown;
-            tables.Context.ReportStatus(
-                $"table {record.Topic} {_partition.Topic}-{_partition.Partition}",
-                isKnown
-                    ? $"Records of {_partition.Topic}-{_partition.Partition} before the offset {progress.SkipsBelow} are skipped, because the table "
-                        + $"{tables[record.Topic].Location} has reached it."
-                    : null);
+            ReportSkipping(record.Topic, progress);
         }
 
         if (!isKnown)
         {
             // Below the mark, a new record means that the topic was created again.
             progress.SkipsBelow = Math.Min(progress.SkipsBelow, record.Origin.Offset);
-            progress.LatestMs = Math.Max(progress.LatestMs, ms);
+            progress.LatestMs = Math.Max(progress.LatestMs, timestampMs);
         }
 
         return isKnown;
@@ -52,26 +49,41 @@ internal sealed class PartitionFeed(IcebergTables tables)
     /// <summary>Commits the columns of complete objects. Call it before they are stored.</summary>
     public async Task AddColumnsAsync(IEnumerable<OpenObject> objects, CancellationToken cancellation)
     {
-        foreach (var ofTopic in objects.GroupBy(open => open.Topic))
+        foreach (var topicObjects in objects.GroupBy(open => open.Topic))
         {
-            var schemas = ofTopic.Select(open => open.SealSchema()).OfType<Schema>().Distinct().ToList();
-            await tables[ofTopic.Key].AddColumnsAsync(schemas, cancellation);
+            var schemas = topicObjects.Select(open => open.SealSchema()).OfType<Schema>().Distinct().ToList();
+            await tables[topicObjects.Key].AddColumnsAsync(schemas, cancellation);
         }
     }
 
     /// <summary>Commits objects that are in the store. After a failure, call it again with the same objects.</summary>
     public async Task CommitAsync(IEnumerable<OpenObject> objects, CancellationToken cancellation)
     {
-        foreach (var ofTopic in objects.Where(openObject => openObject.File is not null).GroupBy(openObject => openObject.Topic))
+        foreach (var topicObjects in objects.Where(openObject => openObject.File is not null).GroupBy(openObject => openObject.Topic))
         {
-            var progress = _ofTopics[ofTopic.Key];
-            var files = ofTopic.Select(openObject => openObject.File!).ToList();
-            var mark = new Mark(ofTopic.Max(openObject => openObject.LastOffset) + 1, progress.LatestMs,
-                files[0].Name[(files[0].Name.LastIndexOf('/') + 1)..]);
-            await tables[ofTopic.Key].CommitAsync(files, _partition, progress.Stored, mark, cancellation);
+            var progress = _ofTopics[topicObjects.Key];
+            var files = topicObjects.Select(openObject => openObject.File!).ToList();
+            var nextOffset = topicObjects.Max(openObject => openObject.LastOffset) + 1;
+            var firstPath = files[0].Name;
+            var firstFileName = firstPath[(firstPath.LastIndexOf('/') + 1)..];
+            var mark = new Mark(nextOffset, progress.LatestMs, firstFileName);
+            await tables[topicObjects.Key].CommitAsync(files, _partition, progress.Stored, mark, cancellation);
             progress.Stored = mark;
             progress.SkipsBelow = mark.Next;
         }
+    }
+
+    private void ReportSkipping(string topic, Progress progress)
+    {
+        var partition = $"{_partition.Topic}-{_partition.Partition}";
+        string? status = null;
+        if (progress.IsSkipping)
+        {
+            status = $"Records of {partition} before the offset {progress.SkipsBelow} are skipped, because the table "
+                + $"{tables[topic].Location} has reached it.";
+        }
+
+        tables.Context.ReportStatus($"table {topic} {partition}", status);
     }
 
     private sealed class Progress(Mark? stored)

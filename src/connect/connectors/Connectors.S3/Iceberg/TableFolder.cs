@@ -6,7 +6,7 @@ namespace Milena.Connectors.S3.Iceberg;
 
 /// <summary>The metadata of one table in a bucket, as Iceberg lays out tables without a catalog.</summary>
 /// <remarks>
-/// Whoever creates <c>vN.metadata.json</c> has made commit N. <c>version-hint.text</c> follows, and never goes back. An old version is deleted
+/// Creating <c>vN.metadata.json</c> makes commit N. <c>version-hint.text</c> follows, and never goes back. An old version is deleted
 /// only after the hint has passed it, so a search that starts at the hint never meets a gap.
 /// </remarks>
 /// <param name="folder">The table's folder, without a slash at its end.</param>
@@ -27,12 +27,7 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
         {
             var hint = await bucket.FindAsync(Hint, cancellation);
             var hinted = hint is null ? 0 : NumberOf(hint);
-            var newest = hinted == 0 ? TableVersion.Empty(Location) : hinted == known?.Number ? known : await FindAsync(hinted, cancellation);
-            if (newest is null)
-            {
-                throw new ConnectException($"The table {Location} has no version {hinted}, which its version-hint.text names.");
-            }
-
+            var newest = await LoadHintedVersionAsync(hinted, known, cancellation);
             while (await FindAsync(newest.Number + 1, cancellation) is { } next)
             {
                 newest = next;
@@ -58,8 +53,11 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
         return AddressOf($"{folder}/metadata/{file}");
     }
 
-    public async Task<byte[]> ReadAsync(string address, CancellationToken cancellation) =>
-        (await bucket.FindAsync(NameAt(address), cancellation))?.Bytes ?? throw new ConnectException($"The table's file {address} is missing.");
+    public async Task<byte[]> ReadAsync(string address, CancellationToken cancellation)
+    {
+        var file = await bucket.FindAsync(NameAt(address), cancellation);
+        return file?.Bytes ?? throw new ConnectException($"The table's file {address} is missing.");
+    }
 
     public Task DeleteAsync(string address, CancellationToken cancellation) => bucket.DeleteAsync(NameAt(address), cancellation);
 
@@ -82,13 +80,39 @@ internal sealed class TableFolder(Bucket bucket, string folder, int kept)
         await bucket.DeleteAsync(NameOf(old.Number), cancellation);
     }
 
-    private async Task<IEnumerable<Manifest>?> FindListAsync(TableVersion? version, CancellationToken cancellation) =>
-        version is not null && await bucket.FindAsync(NameAt(version.ManifestList!), cancellation) is { } list
-            ? Manifests.ReadList(list.Bytes)
-            : null;
+    private async Task<TableVersion> LoadHintedVersionAsync(
+        long hinted, TableVersion? known, CancellationToken cancellation)
+    {
+        if (hinted == 0)
+        {
+            return TableVersion.Empty(Location);
+        }
 
-    private async Task<TableVersion?> FindAsync(long number, CancellationToken cancellation) =>
-        await bucket.FindAsync(NameOf(number), cancellation) is { } file ? TableVersion.Read(number, file.Bytes, Location) : null;
+        if (hinted == known?.Number)
+        {
+            return known;
+        }
+
+        return await FindAsync(hinted, cancellation)
+            ?? throw new ConnectException($"The table {Location} has no version {hinted}, which its version-hint.text names.");
+    }
+
+    private async Task<IEnumerable<Manifest>?> FindListAsync(TableVersion? version, CancellationToken cancellation)
+    {
+        if (version is null)
+        {
+            return null;
+        }
+
+        var list = await bucket.FindAsync(NameAt(version.ManifestList!), cancellation);
+        return list is null ? null : Manifests.ReadList(list.Bytes);
+    }
+
+    private async Task<TableVersion?> FindAsync(long number, CancellationToken cancellation)
+    {
+        var file = await bucket.FindAsync(NameOf(number), cancellation);
+        return file is null ? null : TableVersion.Read(number, file.Bytes, Location);
+    }
 
     private long NumberOf(ObjectText hint)
     {
