@@ -17,13 +17,12 @@ internal sealed class NullRules(ConfigValues config)
     public ValueTask PassOverAsync(SinkRecord record, ISinkTaskContext context, CancellationToken cancellation)
     {
         var isError = _behaviour == "fail";
-        return isError || _reports
-            ? context.RejectAsync(
-                record,
-                new DataException(
-                    "The record has no "
-                    + $"value{(isError ? $": {SinkConfig.NullValues} can leave such records out (ignore) or keep their keys (write)" : "")}."),
-                cancellation)
-            : ValueTask.CompletedTask;
+        if (!isError && !_reports)
+        {
+            return ValueTask.CompletedTask;
+        }
+
+        var advice = isError ? $": {SinkConfig.NullValues} can leave such records out (ignore) or keep their keys (write)" : "";
+        return context.RejectAsync(record, new DataException($"The record has no value{advice}."), cancellation);
     }
 }

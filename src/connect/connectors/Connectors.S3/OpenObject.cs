@@ -24,9 +24,9 @@ internal sealed class OpenObject(string name, string topic, Schema? schema, IRea
 
     public long LastOffset { get; private set; }
 
-    public long Bytes => _parts.Sum(part => part.Waiting.Length);
+    public long Bytes => _parts.Sum(part => part.Staged.Length);
 
-    public bool Takes(SinkRecord record) => _parts.TrueForAll(part => part.Content.Takes(part.Of.View(record).Schema));
+    public bool Takes(SinkRecord record) => _parts.TrueForAll(part => part.Content.Takes(part.Definition.View(record).Schema));
 
     /// <exception cref="DataException">The format cannot hold the record. The object is unchanged.</exception>
     public void Add(SinkRecord record, ArrayBufferWriter<byte> scratch)
@@ -35,29 +35,35 @@ internal sealed class OpenObject(string name, string topic, Schema? schema, IRea
         Span<int> ends = stackalloc int[_parts.Count];
         for (var i = 0; i < _parts.Count; i++)
         {
-            var view = _parts[i].Of.View(record);
+            var view = _parts[i].Definition.View(record);
             _parts[i].Content.Add(view.Schema, view.Value, scratch);
             ends[i] = scratch.WrittenCount;
         }
 
         for (var i = 0; i < _parts.Count; i++)
         {
-            _parts[i].Waiting.Write(scratch.WrittenSpan[(i == 0 ? 0 : ends[i - 1])..ends[i]]);
+            var start = i == 0 ? 0 : ends[i - 1];
+            _parts[i].Staged.Write(scratch.WrittenSpan[start..ends[i]]);
         }
 
-        FirstOffset = Count++ == 0 ? record.Origin.Offset : FirstOffset;
+        if (Count == 0)
+        {
+            FirstOffset = record.Origin.Offset;
+        }
+
+        Count++;
         LastOffset = record.Origin.Offset;
     }
 
     /// <inheritdoc cref="TableContent.SealSchema"/>
     /// <returns>Null for an object without values, and for a format without a schema.</returns>
-    public Schema? SealSchema() => (_parts.Find(part => part.Of.IsValue)?.Content as TableContent)?.SealSchema();
+    public Schema? SealSchema() => (_parts.Find(part => part.Definition.IsValue)?.Content as TableContent)?.SealSchema();
 
     /// <summary>Whether the store has an object of this name, with its companions.</summary>
     public async Task<bool> ExistsAsync(ObjectStore store, CancellationToken cancellation)
     {
         var stored = await store.Bucket.ListAsync(name, () => { }, cancellation);
-        return _parts.TrueForAll(part => stored.Any(listed => listed.Name == name + part.Of.Ending));
+        return _parts.TrueForAll(part => stored.Any(listed => listed.Name == name + part.Definition.Ending));
     }
 
     /// <summary>Uploads the object and its companions. Those that are already stored are skipped.</summary>
@@ -67,13 +73,17 @@ internal sealed class OpenObject(string name, string topic, Schema? schema, IRea
     {
         foreach (var part in _parts.Where(part => !part.IsStored).Reverse())
         {
-            var key = name + part.Of.Ending;
-            await (mayBeLeft ? store.RemovePartsAsync(key, cancellation) : Task.CompletedTask);
-            await using (var upload = store.Upload(key, part.Waiting.Length))
+            var key = name + part.Definition.Ending;
+            if (mayBeLeft)
+            {
+                await store.RemovePartsAsync(key, cancellation);
+            }
+
+            await using (var upload = store.Upload(key, part.Staged.Length))
             {
                 try
                 {
-                    await part.Content.WriteAsync(part.Waiting, Count, upload, cancellation);
+                    await part.Content.WriteAsync(part.Staged, Count, upload, cancellation);
                 }
                 catch (DataException e)
                 {
@@ -82,23 +92,30 @@ internal sealed class OpenObject(string name, string topic, Schema? schema, IRea
                 }
 
                 await upload.CompleteAsync(cancellation);
-                File = part.Of.IsValue ? new(key, Count, upload.Length) : File;
+                if (part.Definition.IsValue)
+                {
+                    File = new DataFile(key, Count, upload.Length);
+                }
             }
 
-            await (tags?.AddAsync(store, key, this, cancellation) ?? Task.CompletedTask);
+            if (tags is not null)
+            {
+                await tags.AddAsync(store, key, this, cancellation);
+            }
+
             part.IsStored = true;
         }
     }
 
-    public void Dispose() => _parts.ForEach(part => part.Waiting.Dispose());
+    public void Dispose() => _parts.ForEach(part => part.Staged.Dispose());
 
-    private sealed class Part(ObjectPart of, ObjectContent content, StagedBytes waiting)
+    private sealed class Part(ObjectPart definition, ObjectContent content, StagedBytes staged)
     {
-        public ObjectPart Of => of;
+        public ObjectPart Definition => definition;
 
         public ObjectContent Content => content;
 
-        public StagedBytes Waiting => waiting;
+        public StagedBytes Staged => staged;
 
         public bool IsStored { get; set; }
     }

@@ -6,7 +6,7 @@ namespace Milena.Connectors.S3;
 /// <summary>
 /// Sorts the records of one partition into objects. All open objects are completed together, so that there is a single offset from which to resume.
 /// </summary>
-internal sealed class PartitionWriter(SinkDependencies parts) : IDisposable
+internal sealed class PartitionWriter(SinkDependencies sink) : IDisposable
 {
     /// <summary>How many small objects are sent at a time.</summary>
     private const int MaxConcurrency = 16;
@@ -16,8 +16,8 @@ internal sealed class PartitionWriter(SinkDependencies parts) : IDisposable
 
     private readonly Dictionary<string, OpenObject> _open = [];
     private readonly ArrayBufferWriter<byte> _scratch = new();
-    private readonly CompletionRules _rules = parts.Rules;
-    private readonly PartitionFeed? _feed = parts.Tables is { } tables ? new(tables) : null;
+    private readonly CompletionRules _rules = sink.Rules;
+    private readonly PartitionFeed? _feed = sink.Tables is { } tables ? new(tables) : null;
     private string? _lastFolder;
     private DateTimeOffset _startedAt;
     private DateTimeOffset _due;
@@ -55,15 +55,17 @@ internal sealed class PartitionWriter(SinkDependencies parts) : IDisposable
             await CompleteAsync(cancellation);
         }
 
-        if (_open.Count > 0 && _feed is null && parts.IsRepeatable && IsAfterFork(record))
+        var hasRepeatableNames = _feed is null && sink.IsRepeatable;
+        if (_open.Count > 0 && hasRepeatableNames && IsAfterFork(record))
         {
             _endsAtFork = true;
             await CompleteAsync(cancellation);
         }
 
-        if ((_feed is null || !await _feed.HasAsync(record, cancellation)) && await FindPlaceAsync(record, now, cancellation) is { } place)
+        var isInTable = _feed is not null && await _feed.HasAsync(record, cancellation);
+        if (!isInTable && await FindPlaceAsync(record, now, cancellation) is { } place)
         {
-            await AddAsync(record, place, now, cancellation);
+            await AppendToObjectAsync(record, place, now, cancellation);
         }
 
         _next = record.Origin.Offset + 1;
@@ -94,26 +96,36 @@ internal sealed class PartitionWriter(SinkDependencies parts) : IDisposable
     }
 
     /// <summary>Whether a fork lies between the first record of the open objects and this one.</summary>
-    private bool IsAfterFork(SinkRecord record) => record.Origin.Offset - record.LogOffset != _first - record.History.ToLogOffset(_first);
+    private bool IsAfterFork(SinkRecord record)
+    {
+        var recordShift = record.Origin.Offset - record.LogOffset;
+        var firstShift = _first - record.History.ToLogOffset(_first);
+        return recordShift != firstShift;
+    }
 
     /// <returns>Null for a record that is not written.</returns>
     private async ValueTask<Place?> FindPlaceAsync(SinkRecord record, DateTimeOffset now, CancellationToken cancellation)
     {
         try
         {
-            if (record.Value is null && !parts.Nulls.AreWritten)
+            if (record.Value is null && !sink.Nulls.AreWritten)
             {
-                await parts.Nulls.PassOverAsync(record, parts.Context, cancellation);
+                await sink.Nulls.PassOverAsync(record, sink.Context, cancellation);
                 return null;
             }
 
-            var time = record.Value is null ? record.Timestamp ?? now : parts.Clock.TimeOf(record, now);
-            var folder = record.Value is null ? parts.Nulls.Folder : parts.Partitioner.FolderOf(record, time);
-            return new Place(parts.Names.FolderOf(record, folder), time);
+            if (record.Value is null)
+            {
+                return new Place(sink.Names.FolderOf(record, sink.Nulls.Folder), record.Timestamp ?? now);
+            }
+
+            var time = sink.Clock.TimeOf(record, now);
+            var folder = sink.Partitioner.FolderOf(record, time);
+            return new Place(sink.Names.FolderOf(record, folder), time);
         }
         catch (DataException e)
         {
-            await parts.Context.RejectAsync(record, e, cancellation);
+            await sink.Context.RejectAsync(record, e, cancellation);
             return null;
         }
     }
@@ -122,30 +134,40 @@ internal sealed class PartitionWriter(SinkDependencies parts) : IDisposable
     private bool IsTimeUp(DateTimeOffset now)
     {
         var hasLeftPeriod = now >= _due || _rules.NextTime(now) < _due;
-        return hasLeftPeriod || (parts.Clock.IsWallclock && (now - _startedAt).Duration() >= _rules.Interval);
+        return hasLeftPeriod || (sink.Clock.IsWallclock && (now - _startedAt).Duration() >= _rules.Interval);
     }
 
     private bool EndsBefore(SinkRecord record, Place place, DateTimeOffset now)
     {
-        var isOpen = _open.TryGetValue(place.Folder, out var open);
-        return now >= _due
-            || place.Time - _startedAt >= _rules.Interval
-            || (_rules.EndsWithFolder && record.Value is not null && place.Folder != _lastFolder)
-            || (isOpen
-                ? !parts.Schemas.Takes(open!.Schema, record.ValueSchema) || !open.Takes(SchemaChangePolicy.Fit(open.Schema, record))
-                : _open.Count >= _rules.Objects);
+        if (now >= _due || place.Time - _startedAt >= _rules.Interval)
+        {
+            return true;
+        }
+
+        if (_rules.EndsWithFolder && record.Value is not null && place.Folder != _lastFolder)
+        {
+            return true;
+        }
+
+        if (!_open.TryGetValue(place.Folder, out var open))
+        {
+            return _open.Count >= _rules.Objects;
+        }
+
+        return !sink.Schemas.Takes(open.Schema, record.ValueSchema)
+            || !open.Takes(SchemaChangePolicy.Fit(open.Schema, record));
     }
 
-    private async ValueTask AddAsync(SinkRecord record, Place place, DateTimeOffset now, CancellationToken cancellation)
+    private async ValueTask AppendToObjectAsync(SinkRecord record, Place place, DateTimeOffset now, CancellationToken cancellation)
     {
-        var ends = _open.Count > 0 && EndsBefore(record, place, now);
-        var open = ends ? null : _open.GetValueOrDefault(place.Folder);
+        var needsRotation = _open.Count > 0 && EndsBefore(record, place, now);
+        var open = needsRotation ? null : _open.GetValueOrDefault(place.Folder);
         var isNew = open is null;
         try
         {
-            open ??= new OpenObject(parts.NameOf(record, place.Folder), record.Topic, record.ValueSchema, parts.PartsOf(record), parts.Area);
+            open ??= new OpenObject(sink.NameOf(record, place.Folder), record.Topic, record.ValueSchema, sink.PartsOf(record), sink.Area);
             open.Add(SchemaChangePolicy.Fit(open.Schema, record), _scratch);
-            if (ends)
+            if (needsRotation)
             {
                 // Complete the old objects only now, so that a record that cannot be written does not complete them.
                 await CompleteAsync(cancellation);
@@ -163,17 +185,23 @@ internal sealed class PartitionWriter(SinkDependencies parts) : IDisposable
                 throw;
             }
 
-            await parts.Context.RejectAsync(record, e, cancellation);
+            await sink.Context.RejectAsync(record, e, cancellation);
             return;
         }
 
         if (_open.Count == 0)
         {
-            (_first, _startedAt, _due) = (record.Origin.Offset, place.Time, _rules.NextTime(now));
+            _due = _rules.NextTime(now);
+            _first = record.Origin.Offset;
+            _startedAt = place.Time;
         }
 
         _open[place.Folder] = open;
-        _lastFolder = record.Value is null ? _lastFolder : place.Folder;
+        if (record.Value is not null)
+        {
+            _lastFolder = place.Folder;
+        }
+
         _count++;
     }
 
@@ -182,7 +210,11 @@ internal sealed class PartitionWriter(SinkDependencies parts) : IDisposable
         _isCompleting = true;
         try
         {
-            await (_feed?.AddColumnsAsync(_open.Values, cancellation) ?? Task.CompletedTask);
+            if (_feed is not null)
+            {
+                await _feed.AddColumnsAsync(_open.Values, cancellation);
+            }
+
             foreach (var group in _open.Values.Where(openObject => openObject.Bytes <= SmallBytes).Chunk(MaxConcurrency))
             {
                 await Task.WhenAll(group.Select(openObject => StoreAsync(openObject, cancellation)));
@@ -193,7 +225,10 @@ internal sealed class PartitionWriter(SinkDependencies parts) : IDisposable
                 await StoreAsync(openObject, cancellation);
             }
 
-            await (_feed?.CommitAsync(_open.Values, cancellation) ?? Task.CompletedTask);
+            if (_feed is not null)
+            {
+                await _feed.CommitAsync(_open.Values, cancellation);
+            }
         }
         catch
         {
@@ -207,14 +242,14 @@ internal sealed class PartitionWriter(SinkDependencies parts) : IDisposable
         _count = 0;
         _lastFolder = null;
         _endsAtFork = false;
-        parts.Context.RequestCommit();
+        sink.Context.RequestCommit();
     }
 
     private async Task StoreAsync(OpenObject open, CancellationToken cancellation)
     {
-        if (!_endsAtFork || !await open.ExistsAsync(parts.Store, cancellation))
+        if (!_endsAtFork || !await open.ExistsAsync(sink.Store, cancellation))
         {
-            await open.StoreAsync(parts.Store, parts.Tags, _mayBeLeft, cancellation);
+            await open.StoreAsync(sink.Store, sink.Tags, _mayBeLeft, cancellation);
         }
     }
 

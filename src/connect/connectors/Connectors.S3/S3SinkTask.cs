@@ -17,7 +17,8 @@ internal sealed class S3SinkTask(TimeProvider time, StoreKind kind) : SinkTask
 
     public override Task StartAsync(ISinkTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
-        (_context, _parts) = (context, new SinkDependencies(context, config, kind));
+        _parts = new SinkDependencies(context, config, kind);
+        _context = context;
         return Task.CompletedTask;
     }
 
@@ -25,7 +26,7 @@ internal sealed class S3SinkTask(TimeProvider time, StoreKind kind) : SinkTask
     {
         try
         {
-            await WatchAsync(WriteAsync(records, isAgain: _isWaiting, cancellation));
+            await WatchAsync(WriteAsync(records, isRetry: _isWaiting, cancellation));
         }
         catch (StoreException e) when (!cancellation.IsCancellationRequested)
         {
@@ -48,8 +49,17 @@ internal sealed class S3SinkTask(TimeProvider time, StoreKind kind) : SinkTask
     }
 
     public override ValueTask<IReadOnlyDictionary<SinkPartition, long>> BeforeCommitAsync(
-        IReadOnlyDictionary<SinkPartition, long> next, CancellationToken cancellation) =>
-        new(next.ToDictionary(pair => pair.Key, pair => Math.Min(pair.Value, _writers.GetValueOrDefault(pair.Key)?.FirstWaiting ?? long.MaxValue)));
+        IReadOnlyDictionary<SinkPartition, long> next, CancellationToken cancellation)
+    {
+        var committable = new Dictionary<SinkPartition, long>();
+        foreach (var (partition, offset) in next)
+        {
+            var firstUnstored = _writers.GetValueOrDefault(partition)?.FirstWaiting ?? long.MaxValue;
+            committable.Add(partition, Math.Min(offset, firstUnstored));
+        }
+
+        return new(committable);
+    }
 
     /// <summary>Discards the incomplete objects of these partitions. The next task reads their records again.</summary>
     public override ValueTask CloseAsync(IReadOnlyCollection<SinkPartition> partitions, bool areLost, CancellationToken cancellation)
@@ -72,7 +82,7 @@ internal sealed class S3SinkTask(TimeProvider time, StoreKind kind) : SinkTask
         await base.DisposeAsync();
     }
 
-    private async Task WriteAsync(IReadOnlyList<SinkRecord> records, bool isAgain, CancellationToken cancellation)
+    private async Task WriteAsync(IReadOnlyList<SinkRecord> records, bool isRetry, CancellationToken cancellation)
     {
         var now = time.GetUtcNow();
         foreach (var record in records)
@@ -80,10 +90,11 @@ internal sealed class S3SinkTask(TimeProvider time, StoreKind kind) : SinkTask
             var partition = new SinkPartition(record.Origin.Topic, record.Origin.Partition);
             if (!_writers.TryGetValue(partition, out var writer))
             {
-                _writers[partition] = writer = new PartitionWriter(_parts!);
+                writer = new PartitionWriter(_parts!);
+                _writers[partition] = writer;
             }
 
-            await writer.AddAsync(record, now, isAgain, cancellation);
+            await writer.AddAsync(record, now, isRetry, cancellation);
         }
 
         foreach (var writer in _writers.Values)

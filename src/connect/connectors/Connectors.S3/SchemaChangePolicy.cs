@@ -23,38 +23,85 @@ internal sealed class SchemaChangePolicy(string compatibility)
             return ReferenceEquals(current, next);
         }
 
-        return current.Equals(next)
-            || (_compatibility != "NONE" && current.Version is { } mine && next.Version is { } other
-                && (_compatibility == "FORWARD" ? other >= mine : other <= mine) && Fits(next, current));
+        if (current.Equals(next))
+        {
+            return true;
+        }
+
+        if (_compatibility == "NONE" || current.Version is not { } currentVersion || next.Version is not { } nextVersion)
+        {
+            return false;
+        }
+
+        var isVersionAllowed = _compatibility == "FORWARD" ? nextVersion >= currentVersion : nextVersion <= currentVersion;
+        return isVersionAllowed && Fits(next, current);
     }
 
     /// <param name="current">The object's schema, which must accept the record.</param>
-    public static SinkRecord Fit(Schema? current, SinkRecord record) => current is null || current.Equals(record.ValueSchema)
-        ? record
-        : record with { ValueSchema = current, Value = Project(current, record.Value) };
+    public static SinkRecord Fit(Schema? current, SinkRecord record)
+    {
+        if (current is null || current.Equals(record.ValueSchema))
+        {
+            return record;
+        }
+
+        return record with { ValueSchema = current, Value = Project(current, record.Value) };
+    }
 
     private static bool Fits(Schema from, Schema to)
     {
-        if (from.Name != to.Name
-            || !(from.Type == to.Type || (Array.IndexOf(Numbers, from.Type) is var small and >= 0 && small < Array.IndexOf(Numbers, to.Type)))
-            || (from.IsOptional && !to.IsOptional && to.Default is null)
-            || from.Parameters.Count != to.Parameters.Count
-            || from.Parameters.Any(parameter => to.Parameters.GetValueOrDefault(parameter.Key) != parameter.Value))
+        if (from.Name != to.Name || !CanPromote(from.Type, to.Type) || !HaveSameParameters(from, to))
+        {
+            return false;
+        }
+
+        if (from.IsOptional && !CanBeAbsent(to))
         {
             return false;
         }
 
         return to.Type switch
         {
-            SchemaType.Struct => to.Fields.All(
-                field => from.FieldOf(field.Name) is { } same
-                    ? Fits(same.Schema, field.Schema)
-                    : field.Schema.IsOptional || field.Schema.Default is not null),
+            SchemaType.Struct => to.Fields.All(field => CanFillField(from, field)),
             SchemaType.Array => Fits(from.ValueSchema!, to.ValueSchema!),
             SchemaType.Map => Fits(from.KeySchema!, to.KeySchema!) && Fits(from.ValueSchema!, to.ValueSchema!),
             _ => true,
         };
     }
+
+    private static bool CanPromote(SchemaType from, SchemaType to)
+    {
+        if (from == to)
+        {
+            return true;
+        }
+
+        var rank = Array.IndexOf(Numbers, from);
+        return rank >= 0 && rank < Array.IndexOf(Numbers, to);
+    }
+
+    private static bool HaveSameParameters(Schema from, Schema to)
+    {
+        if (from.Parameters.Count != to.Parameters.Count)
+        {
+            return false;
+        }
+
+        foreach (var (key, value) in from.Parameters)
+        {
+            if (to.Parameters.GetValueOrDefault(key) != value)
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    private static bool CanBeAbsent(Schema schema) => schema.IsOptional || schema.Default is not null;
+
+    private static bool CanFillField(Schema from, Field target) =>
+        from.FieldOf(target.Name) is { } source ? Fits(source.Schema, target.Schema) : CanBeAbsent(target.Schema);
 
     private static object? Project(Schema to, object? value)
     {
@@ -66,9 +113,8 @@ internal sealed class SchemaChangePolicy(string compatibility)
                 var result = new Struct(to);
                 foreach (var field in to.Fields)
                 {
-                    result[field.Name] = fields.Schema.IndexOf(field.Name) is var index and >= 0
-                        ? Project(field.Schema, fields[index])
-                        : field.Schema.Default;
+                    var index = fields.Schema.IndexOf(field.Name);
+                    result[field.Name] = index >= 0 ? Project(field.Schema, fields[index]) : field.Schema.Default;
                 }
 
                 return result;
@@ -80,7 +126,12 @@ internal sealed class SchemaChangePolicy(string compatibility)
                 return list.Select(item => Project(to.ValueSchema!, item)).ToList();
         }
 
-        return to.Name is not null ? value : to.Type switch
+        if (to.Name is not null)
+        {
+            return value;
+        }
+
+        return to.Type switch
         {
             SchemaType.Int16 => Convert.ToInt16(value, CultureInfo.InvariantCulture),
             SchemaType.Int32 => Convert.ToInt32(value, CultureInfo.InvariantCulture),

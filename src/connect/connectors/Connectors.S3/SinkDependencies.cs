@@ -32,20 +32,47 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
     public ObjectStore Store { get; } = new(config, kind, context.Logger);
 
     /// <summary>Whether the same records always make the same objects, because the time of writing has no part in it.</summary>
-    public bool IsRepeatable => Rules.Schedule == TimeSpan.MaxValue && !(Clock.IsWallclock && (_isByTime || Rules.Interval != TimeSpan.MaxValue));
+    public bool IsRepeatable
+    {
+        get
+        {
+            var isScheduled = Rules.Schedule != TimeSpan.MaxValue;
+            var usesRecordTime = _isByTime || Rules.Interval != TimeSpan.MaxValue;
+            var usesWallclock = usesRecordTime && Clock.IsWallclock;
+            return !isScheduled && !usesWallclock;
+        }
+    }
 
     /// <summary>Null unless the sink keeps Iceberg tables.</summary>
     public IcebergTables? Tables => field ??= IcebergTables.From(context, config, Store.Bucket);
 
     /// <summary>The name of an object that starts with this record. An object of a table must never be replaced, so no other gets its name.</summary>
-    public string NameOf(SinkRecord record, string folder) => Tables is null
-        ? Names.NameOf(record, folder, NumberOf(record))
-        : $"{Names.NameOf(record, ForAddress(folder), record.Origin.Offset)}.{Guid.NewGuid():N}";
+    public string NameOf(SinkRecord record, string folder)
+    {
+        if (Tables is null)
+        {
+            return Names.NameOf(record, folder, NumberOf(record));
+        }
 
-    public IReadOnlyList<ObjectPart> PartsOf(SinkRecord record) =>
-        record.Value is null ? [.. _parts.Where(part => !part.IsValue)]
-        : Tables is null ? _parts
-        : [.. _parts.Select(part => part.IsValue ? part with { Format = Tables.FormatOf(record.Topic) } : part)];
+        var name = Names.NameOf(record, ForAddress(folder), record.Origin.Offset);
+        return $"{name}.{Guid.NewGuid():N}";
+    }
+
+    public IReadOnlyList<ObjectPart> PartsOf(SinkRecord record)
+    {
+        if (record.Value is null)
+        {
+            return [.. _parts.Where(part => !part.IsValue)];
+        }
+
+        if (Tables is null)
+        {
+            return _parts;
+        }
+
+        var tableFormat = Tables.FormatOf(record.Topic);
+        return [.. _parts.Select(part => part.IsValue ? part with { Format = tableFormat } : part)];
+    }
 
     public void Dispose()
     {
@@ -57,8 +84,15 @@ internal sealed class SinkDependencies(ISinkTaskContext context, ConfigValues co
     /// An object that the clock ends may be shorter than the one of its name from before a fork, which may have the only copy of lost records. So
     /// such objects are all numbered as after the last fork.
     /// </summary>
-    private long NumberOf(SinkRecord record) =>
-        !IsRepeatable && record.History.Forks is [.., var last] ? record.LogOffset + last.Shift : record.Origin.Offset;
+    private long NumberOf(SinkRecord record)
+    {
+        if (!IsRepeatable && record.History.Forks is [.., var lastFork])
+        {
+            return record.LogOffset + lastFork.Shift;
+        }
+
+        return record.Origin.Offset;
+    }
 
     /// <summary>A table lists its objects by addresses. Readers end these at # and ?, and one object that they miss fails every query.</summary>
     private static string ForAddress(string folder) => folder.Replace("#", "%23", StringComparison.Ordinal)

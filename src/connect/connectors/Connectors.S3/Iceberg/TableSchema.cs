@@ -52,24 +52,30 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
     public TableSchema With(Schema file, int? settled = null)
     {
         var root = _root.DeepClone().AsObject();
-        var last = lastId;
+        var highestId = lastId;
         MergeFields(root, file, "");
-        if (last > lastId && ColumnNames.FindProblem(ColumnsOf(root, []), lastId) is { } problem)
+        if (highestId > lastId && ColumnNames.FindProblem(ColumnsOf(root, []), lastId) is { } problem)
         {
             throw new DataException(
                 $"{problem} Query engines could not read a table with it. The transforms Flatten and ReplaceField rename or drop a field.");
         }
 
-        return JsonNode.DeepEquals(root, _root) ? this : new TableSchema(root["fields"]!.DeepClone().AsArray(), last);
+        if (JsonNode.DeepEquals(root, _root))
+        {
+            return this;
+        }
+
+        return new TableSchema(root["fields"]!.DeepClone().AsArray(), highestId);
 
         int NextId()
         {
-            if (++last > MaxIds)
+            highestId++;
+            if (highestId > MaxIds)
             {
                 throw new DataException($"The table would have more than {MaxIds} columns, nested ones included.");
             }
 
-            return last;
+            return highestId;
         }
 
         void MergeFields(JsonObject type, Schema schema, string path)
@@ -80,42 +86,43 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
                 var column = columns.FirstOrDefault(known => field.Name == (string?)known!["name"])?.AsObject();
                 if (column is null)
                 {
-                    columns.Add(column = new JsonObject { ["id"] = NextId(), ["name"] = field.Name, ["required"] = false });
+                    column = new JsonObject { ["id"] = NextId(), ["name"] = field.Name, ["required"] = false };
+                    columns.Add(column);
                 }
 
-                Merge(column, "type", (int)column["id"]!, field.Schema, path + field.Name);
+                MergeType(column, "type", (int)column["id"]!, field.Schema, path + field.Name);
             }
         }
 
-        void Merge(JsonObject owner, string key, int id, Schema schema, string path)
+        void MergeType(JsonObject owner, string key, int id, Schema schema, string path)
         {
-            var kept = NameOf(owner[key]);
-            var wanted = NameOf(schema);
-            switch (kept, wanted)
+            var tableType = NameOf(owner[key]);
+            var fileType = NameOf(schema);
+            switch (tableType, fileType)
             {
                 case (null, "struct"):
                     owner[key] = StructOf([]);
                     break;
                 case (null, "list"):
-                    owner[key] = new JsonObject { ["type"] = wanted, ["element-id"] = NextId(), ["element-required"] = false };
+                    owner[key] = new JsonObject { ["type"] = fileType, ["element-id"] = NextId(), ["element-required"] = false };
                     break;
                 case (null, "map"):
-                    owner[key] = new JsonObject { ["type"] = wanted, ["key-id"] = NextId(), ["value-id"] = NextId(), ["value-required"] = false };
+                    owner[key] = new JsonObject { ["type"] = fileType, ["key-id"] = NextId(), ["value-id"] = NextId(), ["value-required"] = false };
                     break;
                 case (null, _) or ("int", "long") or ("float", "double"):
                 case ("long", "double") when id > settled:
-                    owner[key] = wanted;
+                    owner[key] = fileType;
                     break;
                 case ("long", "int") or ("double", "float"):
                 case ("double", "long") when settled is not null && !SchemaGuess.IsLarge(schema):
                     break;
-                case var _ when kept != wanted:
+                case var _ when tableType != fileType:
                     throw new DataException(
-                        $"The field '{path}' is {wanted} here, and {kept} in the table. Iceberg cannot change the column to that. The transforms "
+                        $"The field '{path}' is {fileType} here, and {tableType} in the table. Iceberg cannot change the column to that. The transforms "
                         + "Cast and ReplaceField change the type or the name of a field.");
             }
 
-            if (wanted == "struct")
+            if (fileType == "struct")
             {
                 MergeFields(owner[key]!.AsObject(), schema, $"{path}.");
             }
@@ -123,7 +130,8 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
             foreach (var part in PartsOf(owner[key]))
             {
                 var inner = owner[key]!.AsObject();
-                Merge(inner, part, (int)inner[$"{part}-id"]!, part == "key" ? schema.KeySchema! : schema.ValueSchema!, $"{path}.{part}");
+                var partSchema = part == "key" ? schema.KeySchema! : schema.ValueSchema!;
+                MergeType(inner, part, (int)inner[$"{part}-id"]!, partSchema, $"{path}.{part}");
             }
         }
     }
@@ -140,20 +148,37 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
         switch (guessed.Type)
         {
             case SchemaType.Struct:
-                var columns = NameOf(type) == "struct"
-                    ? type!["fields"]!.AsArray().ToDictionary(node => (string)node!["name"]!, node => node!["type"])
-                    : [];
-                var fields = guessed.Fields.Select(field => (field.Name, Schema: Fit(field.Schema, columns.GetValueOrDefault(field.Name))))
-                    .Where(field => field.Schema is not null).Select(field => new Field(field.Name, field.Schema!)).ToList();
-                return fields.Count == 0 ? null : Schema.OfStruct(null, fields).Optional();
+                return FitStruct(guessed, type);
             case SchemaType.Array:
-                var item = Fit(guessed.ValueSchema!, NameOf(type) == "list" ? type!["element"] : null);
+                var elementType = NameOf(type) == "list" ? type!["element"] : null;
+                var item = Fit(guessed.ValueSchema!, elementType);
                 return item is null ? null : Schema.OfArray(item).Optional();
             case SchemaType.Int64 when guessed.Name is null && !SchemaGuess.IsLarge(guessed) && NameOf(type) == "double":
                 return Schema.Float64.Optional();
-            default:
-                return !SchemaGuess.IsUnknown(guessed) ? guessed : type is null ? null : SchemaOf(type);
         }
+
+        if (!SchemaGuess.IsUnknown(guessed))
+        {
+            return guessed;
+        }
+
+        return type is null ? null : SchemaOf(type);
+    }
+
+    private static Schema? FitStruct(Schema guessed, JsonNode? type)
+    {
+        var columns = NameOf(type) == "struct" ? type!["fields"]!.AsArray() : [];
+        var columnTypes = columns.ToDictionary(column => (string)column!["name"]!, column => column!["type"]);
+        var fitted = new List<Field>();
+        foreach (var field in guessed.Fields)
+        {
+            if (Fit(field.Schema, columnTypes.GetValueOrDefault(field.Name)) is { } schema)
+            {
+                fitted.Add(new Field(field.Name, schema));
+            }
+        }
+
+        return fitted.Count == 0 ? null : Schema.OfStruct(null, fitted).Optional();
     }
 
     private static JsonObject StructOf(JsonArray fields) => new() { ["type"] = "struct", ["fields"] = fields };
@@ -174,42 +199,73 @@ internal sealed class TableSchema(JsonArray fields, int lastId)
         (_, SchemaType.Array) => "list",
         (_, SchemaType.Map) => "map",
         (_, SchemaType.Int8 or SchemaType.Int16) => "int",
-        (LogicalTypes.Decimal, SchemaType.Bytes) => ParquetRow.IsText(schema)
-            ? "string"
-            : string.Create(CultureInfo.InvariantCulture, $"{Decimal}{ParquetRow.DecimalDigits}, {LogicalTypes.ScaleOf(schema)})"),
-        _ => Primitives.Last(primitive => primitive.Schema.Type == schema.Type
-            && (primitive.Schema.Name is null || primitive.Schema.Name == schema.Name)).Name,
+        (LogicalTypes.Decimal, SchemaType.Bytes) when ParquetRow.IsText(schema) => "string",
+        (LogicalTypes.Decimal, SchemaType.Bytes) => string.Create(
+            CultureInfo.InvariantCulture, $"{Decimal}{ParquetRow.DecimalDigits}, {LogicalTypes.ScaleOf(schema)})"),
+        _ => GetPrimitiveName(schema),
     };
 
-    private static Schema SchemaOf(JsonNode type) => (NameOf(type)! switch
+    /// <summary>Takes the last match, because logical types are listed after the plain types that they refine.</summary>
+    private static string GetPrimitiveName(Schema schema)
     {
-        "struct" => Schema.OfStruct(null, [.. type["fields"]!.AsArray().Select(node => new Field((string)node!["name"]!, SchemaOf(node["type"]!)))]),
-        "list" => Schema.OfArray(SchemaOf(type["element"]!)),
-        "map" => Schema.OfMap(SchemaOf(type["key"]!), SchemaOf(type["value"]!)),
-        var name when name.StartsWith(Decimal, StringComparison.Ordinal) =>
-            LogicalTypes.DecimalSchema(int.Parse(name.Split(',', ')')[1], CultureInfo.InvariantCulture)),
-        var name => Primitives.Single(primitive => primitive.Name == name).Schema,
-    }).Optional();
+        var ofSameType = Primitives.Where(primitive => primitive.Schema.Type == schema.Type);
+        return ofSameType.Last(primitive => primitive.Schema.Name is null || primitive.Schema.Name == schema.Name).Name;
+    }
 
-    private static IEnumerable<(int Id, string Name, JsonNode Type)> ChildrenOf(JsonNode type) => NameOf(type) == "struct"
-        ? type["fields"]!.AsArray().Select(column => ((int)column!["id"]!, (string)column["name"]!, column["type"]!))
-        : PartsOf(type).Select(part => ((int)type[$"{part}-id"]!, part, type[part]!));
+    private static Schema SchemaOf(JsonNode type)
+    {
+        var name = NameOf(type)!;
+        var schema = name switch
+        {
+            "struct" => Schema.OfStruct(null, [.. type["fields"]!.AsArray().Select(ToField)]),
+            "list" => Schema.OfArray(SchemaOf(type["element"]!)),
+            "map" => Schema.OfMap(SchemaOf(type["key"]!), SchemaOf(type["value"]!)),
+            _ when name.StartsWith(Decimal, StringComparison.Ordinal) => LogicalTypes.DecimalSchema(ParseScale(name)),
+            _ => Primitives.Single(primitive => primitive.Name == name).Schema,
+        };
+        return schema.Optional();
 
-    private static IEnumerable<TableColumn> ColumnsOf(JsonNode type, string[] path) => ChildrenOf(type).SelectMany(
-        child => ColumnsOf(child.Type, [.. path, child.Name]).Prepend(new TableColumn(child.Id, [.. path, child.Name])));
+        static Field ToField(JsonNode? column) => new((string)column!["name"]!, SchemaOf(column["type"]!));
+
+        static int ParseScale(string name) => int.Parse(name.Split(',', ')')[1], CultureInfo.InvariantCulture);
+    }
+
+    private static IEnumerable<(int Id, string Name, JsonNode Type)> ChildrenOf(JsonNode type)
+    {
+        if (NameOf(type) == "struct")
+        {
+            var columns = type["fields"]!.AsArray();
+            return columns.Select(column => ((int)column!["id"]!, (string)column["name"]!, column["type"]!));
+        }
+
+        return PartsOf(type).Select(part => ((int)type[$"{part}-id"]!, part, type[part]!));
+    }
+
+    private static IEnumerable<TableColumn> ColumnsOf(JsonNode type, string[] path)
+    {
+        foreach (var child in ChildrenOf(type))
+        {
+            string[] childPath = [.. path, child.Name];
+            yield return new TableColumn(child.Id, childPath);
+            foreach (var nested in ColumnsOf(child.Type, childPath))
+            {
+                yield return nested;
+            }
+        }
+    }
 
     private static IEnumerable<int?> IdsOf(Schema schema, JsonNode type)
     {
         var children = ChildrenOf(type).ToDictionary(child => child.Name);
         return schema.Type switch
         {
-            SchemaType.Struct => schema.Fields.SelectMany(field => Child(field.Name, field.Schema)),
-            SchemaType.Array => [null, .. Child("element", schema.ValueSchema!)],
-            SchemaType.Map => [null, .. Child("key", schema.KeySchema!), .. Child("value", schema.ValueSchema!)],
+            SchemaType.Struct => schema.Fields.SelectMany(field => GetChildIds(field.Name, field.Schema)),
+            SchemaType.Array => [null, .. GetChildIds("element", schema.ValueSchema!)],
+            SchemaType.Map => [null, .. GetChildIds("key", schema.KeySchema!), .. GetChildIds("value", schema.ValueSchema!)],
             _ => [],
         };
 
-        IEnumerable<int?> Child(string name, Schema inner) => IdsOf(inner, children[name].Type).Prepend(children[name].Id);
+        IEnumerable<int?> GetChildIds(string name, Schema inner) => IdsOf(inner, children[name].Type).Prepend(children[name].Id);
     }
 
     private static JsonArray MappingOf(JsonNode type)

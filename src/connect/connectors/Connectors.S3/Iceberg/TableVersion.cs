@@ -31,9 +31,11 @@ internal sealed class TableVersion
     {
         Number = number;
         _json = json;
-        Schema = Last("schemas") is { } schema
-            ? new TableSchema(schema["fields"]!.DeepClone().AsArray(), (int)json["last-column-id"]!)
-            : TableSchema.Empty;
+        Schema = TableSchema.Empty;
+        if (Last("schemas") is { } schema)
+        {
+            Schema = new TableSchema(schema["fields"]!.DeepClone().AsArray(), (int)json["last-column-id"]!);
+        }
     }
 
     /// <summary>The version's number, which is also the sequence number of its snapshot. 0 for a table that does not exist yet.</summary>
@@ -82,16 +84,28 @@ internal sealed class TableVersion
         }
     }
 
-    public Mark? FindMark(SinkPartition partition) => ((string?)_json["properties"]![KeyOf(partition)])?.Split(',', 3) is [var next, var ms, var file]
-        ? new Mark(long.Parse(next, CultureInfo.InvariantCulture), long.Parse(ms, CultureInfo.InvariantCulture), file)
-        : null;
+    public Mark? FindMark(SinkPartition partition)
+    {
+        var property = (string?)_json["properties"]![KeyOf(partition)];
+        if (property?.Split(',', 3) is not [var next, var latestMs, var file])
+        {
+            return null;
+        }
+
+        return new Mark(
+            long.Parse(next, CultureInfo.InvariantCulture), long.Parse(latestMs, CultureInfo.InvariantCulture), file);
+    }
 
     /// <summary>Whether this version lists another snapshot with the number of that version, which was then never committed.</summary>
     public bool ExcludesSnapshotOf(TableVersion attempt) => _json["snapshots"]!.AsArray().Any(
         snapshot => (long)snapshot!["sequence-number"]! == attempt.Number && (string?)snapshot["manifest-list"] != attempt.ManifestList);
 
     /// <summary>The id that a schema has in the next version.</summary>
-    public int IdOf(TableSchema schema) => (int)_json["current-schema-id"]! + (schema == Schema ? 0 : 1);
+    public int IdOf(TableSchema schema)
+    {
+        var currentId = (int)_json["current-schema-id"]!;
+        return schema == Schema ? currentId : currentId + 1;
+    }
 
     /// <summary>The next version. It has a snapshot of its own even without new files, because old versions are deleted with their lists.</summary>
     public TableVersion Append(long snapshot, string manifestList, TableChange change, long nowMs)
@@ -102,10 +116,7 @@ internal sealed class TableVersion
         var number = Number + 1;
         // Readers refuse a history that goes back in time, and the clocks of two nodes may differ.
         nowMs = Math.Max(nowMs, (long?)parent?["timestamp-ms"] ?? 0);
-        var summary = new JsonObject { ["operation"] = "append" };
-        Count("data-files", files.Count);
-        Count("records", files.Sum(file => file.Rows));
-        Count("files-size", files.Sum(file => file.Bytes));
+        var summary = CreateSummary(files, parent);
         var added = new JsonObject
         {
             ["snapshot-id"] = snapshot,
@@ -132,8 +143,9 @@ internal sealed class TableVersion
 
         schemas.RemoveAll(node => (int)node!["schema-id"]! < (int)snapshots[0]!["schema-id"]!);
         json["properties"]![NumberKey] = $"{number}";
-        if (progress is var (partition, mark))
+        if (progress is not null)
         {
+            var (partition, mark) = progress.Value;
             json["properties"]![KeyOf(partition)] = string.Create(CultureInfo.InvariantCulture, $"{mark.Next},{mark.LatestMs},{mark.File}");
         }
 
@@ -143,18 +155,34 @@ internal sealed class TableVersion
         json["current-schema-id"] = IdOf(schema);
         json["current-snapshot-id"] = snapshot;
         json["refs"] = new JsonObject { ["main"] = new JsonObject { ["snapshot-id"] = snapshot, ["type"] = "branch" } };
-        json["snapshot-log"] = new JsonArray([.. snapshots.Select(
-            node => new JsonObject { ["snapshot-id"] = (long)node!["snapshot-id"]!, ["timestamp-ms"] = (long)node["timestamp-ms"]! })]);
+        json["snapshot-log"] = new JsonArray([.. snapshots.Select(CreateSnapshotLogEntry)]);
         return new TableVersion(number, json);
-
-        void Count(string name, long count)
-        {
-            var before = long.Parse((string?)parent?["summary"]![$"total-{name}"] ?? "0", CultureInfo.InvariantCulture);
-            (summary[$"added-{name}"], summary[$"total-{name}"]) = ($"{count}", $"{before + count}");
-        }
     }
 
     public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(_json, WriterOptions);
+
+    private static JsonObject CreateSummary(IReadOnlyList<DataFile> files, JsonNode? parent)
+    {
+        var summary = new JsonObject { ["operation"] = "append" };
+        AddCounts("data-files", files.Count);
+        AddCounts("records", files.Sum(file => file.Rows));
+        AddCounts("files-size", files.Sum(file => file.Bytes));
+        return summary;
+
+        void AddCounts(string name, long added)
+        {
+            var parentTotal = (string?)parent?["summary"]![$"total-{name}"] ?? "0";
+            var total = long.Parse(parentTotal, CultureInfo.InvariantCulture) + added;
+            summary[$"added-{name}"] = $"{added}";
+            summary[$"total-{name}"] = $"{total}";
+        }
+    }
+
+    private static JsonObject CreateSnapshotLogEntry(JsonNode? snapshot) => new()
+    {
+        ["snapshot-id"] = (long)snapshot!["snapshot-id"]!,
+        ["timestamp-ms"] = (long)snapshot["timestamp-ms"]!,
+    };
 
     private static string KeyOf(SinkPartition partition) => $"milena.offset.{partition.Topic}.{partition.Partition}";
 

@@ -9,16 +9,14 @@ internal abstract class FolderPartitioner
     /// <exception cref="ConfigException">A setting is missing or wrong.</exception>
     public static FolderPartitioner From(ConfigValues config)
     {
-        var between = config.GetString(SinkConfig.DirectoryDelimiter);
+        var delimiter = config.GetString(SinkConfig.DirectoryDelimiter);
         return PartitionConfig.KindOf(config) switch
         {
-            PartitionConfig.ByField => new FieldPartitioner([.. config.GetList(PartitionConfig.Fields).Where(name => name.Length > 0)], between),
+            PartitionConfig.ByField => new FieldPartitioner([.. config.GetList(PartitionConfig.Fields).Where(name => name.Length > 0)], delimiter),
             PartitionConfig.ByTime =>
-                new TimePartitioner(
-                    config, config.Find(PartitionConfig.PathFormat) is { Length: > 0 } format ? format : $"{TimePartitioner.Daily("/")}/'hour'=HH",
-                    config.GetLong(PartitionConfig.Duration)),
-            PartitionConfig.ByDay => new TimePartitioner(config, TimePartitioner.Daily(between), 0),
-            PartitionConfig.ByHour => new TimePartitioner(config, $"{TimePartitioner.Daily(between)}{between}'hour'=HH", 0),
+                new TimePartitioner(config, GetPathFormat(config), config.GetLong(PartitionConfig.Duration)),
+            PartitionConfig.ByDay => new TimePartitioner(config, TimePartitioner.Daily(delimiter), 0),
+            PartitionConfig.ByHour => new TimePartitioner(config, $"{TimePartitioner.Daily(delimiter)}{delimiter}'hour'=HH", 0),
             _ => new KafkaPartitioner(),
         };
     }
@@ -26,6 +24,12 @@ internal abstract class FolderPartitioner
     /// <param name="time">The record's time.</param>
     /// <exception cref="DataException">No folder can be derived from the record.</exception>
     public abstract string FolderOf(SinkRecord record, DateTimeOffset time);
+
+    private static string GetPathFormat(ConfigValues config)
+    {
+        var format = config.Find(PartitionConfig.PathFormat);
+        return string.IsNullOrEmpty(format) ? $"{TimePartitioner.Daily("/")}/'hour'=HH" : format;
+    }
 }
 
 /// <summary>A folder for each partition of the topic.</summary>
@@ -51,10 +55,15 @@ internal sealed class FieldPartitioner : FolderPartitioner
     private readonly string _between;
 
     /// <exception cref="ConfigException">No field is named.</exception>
-    public FieldPartitioner(IReadOnlyList<string> fields, string between)
+    public FieldPartitioner(IReadOnlyList<string> fields, string delimiter)
     {
-        _fields = fields.Count > 0 ? fields : throw new ConfigException($"The {PartitionConfig.ByField} needs {PartitionConfig.Fields}.");
-        _between = between;
+        if (fields.Count == 0)
+        {
+            throw new ConfigException($"The {PartitionConfig.ByField} needs {PartitionConfig.Fields}.");
+        }
+
+        _fields = fields;
+        _between = delimiter;
     }
 
     public override string FolderOf(SinkRecord record, DateTimeOffset time) =>
@@ -85,8 +94,12 @@ internal sealed class TimePartitioner : FolderPartitioner
     /// <exception cref="ConfigException">A setting is wrong.</exception>
     public TimePartitioner(ConfigValues config, string format, long duration)
     {
-        var between = config.GetString(SinkConfig.DirectoryDelimiter);
-        format = between.Length > 0 && format.EndsWith(between, StringComparison.Ordinal) ? format[..^between.Length] : format;
+        var delimiter = config.GetString(SinkConfig.DirectoryDelimiter);
+        if (delimiter.Length > 0 && format.EndsWith(delimiter, StringComparison.Ordinal))
+        {
+            format = format[..^delimiter.Length];
+        }
+
         _pattern = new DatePattern(format, DateDialect.Joda);
         _hasFractions = _pattern.Parts.Any(part => part.Letter == 'S');
         _zone = Zones.Find(config.GetString(PartitionConfig.TimeZone))!;
@@ -101,7 +114,7 @@ internal sealed class TimePartitioner : FolderPartitioner
         }
     }
 
-    public static string Daily(string between) => $"'year'=YYYY{between}'month'=MM{between}'day'=dd";
+    public static string Daily(string delimiter) => $"'year'=YYYY{delimiter}'month'=MM{delimiter}'day'=dd";
 
     public override string FolderOf(SinkRecord record, DateTimeOffset time)
     {
@@ -110,11 +123,22 @@ internal sealed class TimePartitioner : FolderPartitioner
         if (_last.Folder is null || _last.Time != second || _hasFractions)
         {
             var local = TimeZoneInfo.ConvertTime(time, _zone);
-            var since = local.DateTime - DateTime.UnixEpoch;
-            var begin = _duration > 0 ? local.AddTicks(-(((since.Ticks % _duration) + _duration) % _duration)) : local;
-            _last = (second, _pattern.Format(begin));
+            _last = (second, _pattern.Format(GetPeriodStart(local)));
         }
 
         return _last.Folder!;
+    }
+
+    private DateTimeOffset GetPeriodStart(DateTimeOffset local)
+    {
+        if (_duration <= 0)
+        {
+            return local;
+        }
+
+        // The first remainder is negative before 1970.
+        var sinceEpoch = local.DateTime - DateTime.UnixEpoch;
+        var ticksIntoPeriod = ((sinceEpoch.Ticks % _duration) + _duration) % _duration;
+        return local.AddTicks(-ticksIntoPeriod);
     }
 }

@@ -8,6 +8,7 @@ internal sealed class ObjectNames(ConfigValues config)
 {
     /// <summary>The maximum length of an object's name, the same in all stores.</summary>
     private const int MaxBytes = 1024;
+    private const int ReservedSuffixBytes = 64;
 
     private readonly string _top = config.GetString(SinkConfig.TopicsDir).Trim();
     private readonly string _between = config.GetString(SinkConfig.DirectoryDelimiter);
@@ -22,12 +23,15 @@ internal sealed class ObjectNames(ConfigValues config)
     /// <param name="folder">The part below the topic's folder.</param>
     public string FolderOf(SinkRecord record, string folder)
     {
-        if (_last is not { } last || last.Topic != record.Topic || last.Folder != folder || last.Schema != record.ValueSchema?.Name)
+        var schemaName = record.ValueSchema?.Name;
+        if (_last is { } last && (last.Topic, last.Folder, last.Schema) == (record.Topic, folder, schemaName))
         {
-            _last = last = (record.Topic, folder, record.ValueSchema?.Name, Join(record, folder));
+            return last.Whole;
         }
 
-        return last.Whole;
+        var path = Join(record, folder);
+        _last = (record.Topic, folder, schemaName, path);
+        return path;
     }
 
     /// <summary>
@@ -40,7 +44,7 @@ internal sealed class ObjectNames(ConfigValues config)
     {
         var name = $"{folder}{_between}{record.Origin.Topic}{_inName}{record.Origin.Partition.ToString(CultureInfo.InvariantCulture)}"
             + $"{_inName}{offset.ToString(_offsetFormat, CultureInfo.InvariantCulture)}";
-        if (Encoding.UTF8.GetByteCount(name) > MaxBytes - 64)
+        if (Encoding.UTF8.GetByteCount(name) > MaxBytes - ReservedSuffixBytes)
         {
             throw new DataException($"The object's name would be longer than the {MaxBytes} bytes that stores take: {name[..100]}...");
         }
@@ -62,6 +66,11 @@ internal sealed class ObjectNames(ConfigValues config)
             "SUFFIX" => $"{folder}{_between}schema_name={record.ValueSchema?.Name ?? "null"}",
             _ => folder,
         };
-        return _top.Length == 0 ? $"{record.Topic}{_between}{inTopic}" : $"{_top}{_between}{record.Topic}{_between}{inTopic}";
+        if (_top.Length == 0)
+        {
+            return $"{record.Topic}{_between}{inTopic}";
+        }
+
+        return $"{_top}{_between}{record.Topic}{_between}{inTopic}";
     }
 }

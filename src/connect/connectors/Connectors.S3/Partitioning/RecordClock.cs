@@ -23,12 +23,17 @@ internal sealed class RecordClock(TimeSource source, string field)
     /// Creates the clock. Without a time-based partitioner or an explicit extractor it uses the record's timestamp, so that a replay
     /// makes the same objects.
     /// </summary>
-    public static RecordClock From(ConfigValues config) => new(
-        config.Settings.GetValueOrDefault(PartitionConfig.Extractor) is null && !PartitionConfig.IsByTime(config)
-            ? TimeSource.Record
-            : Enum.Parse<TimeSource>(
-                SinkConfig.ClassName(config.GetString(PartitionConfig.Extractor)).Replace("TimestampExtractor", "", StringComparison.Ordinal)),
-        config.GetString(PartitionConfig.TimeField));
+    public static RecordClock From(ConfigValues config)
+    {
+        var source = TimeSource.Record;
+        if (ConfigCheck.IsGiven(config, PartitionConfig.Extractor) || PartitionConfig.IsByTime(config))
+        {
+            var extractor = SinkConfig.ClassName(config.GetString(PartitionConfig.Extractor));
+            source = Enum.Parse<TimeSource>(extractor.Replace("TimestampExtractor", "", StringComparison.Ordinal));
+        }
+
+        return new RecordClock(source, config.GetString(PartitionConfig.TimeField));
+    }
 
     /// <param name="now">The time of writing.</param>
     /// <exception cref="DataException">The record has no usable time.</exception>
@@ -44,8 +49,8 @@ internal sealed class RecordClock(TimeSource source, string field)
         DateTime time => new DateTimeOffset(time.Ticks, TimeSpan.Zero),
         DateOnly date => new DateTimeOffset(date.ToDateTime(TimeOnly.MinValue), TimeSpan.Zero),
         sbyte or short or int or long => FromMs(Convert.ToInt64(value, CultureInfo.InvariantCulture)),
-        float or double when Convert.ToDouble(value, CultureInfo.InvariantCulture) is var number && number > First && number < Last =>
-            FromMs((long)number),
+        float number when IsInRange(number) => FromMs((long)number),
+        double number when IsInRange(number) => FromMs((long)number),
         string text when long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var ms) => FromMs(ms),
         // Accept only strings that start with a year, as in ISO 8601, so that day and month cannot be confused.
         string { Length: >= 10 } text
@@ -54,6 +59,8 @@ internal sealed class RecordClock(TimeSource source, string field)
         _ => throw new DataException(
             $"The field '{field}' has no time but {value ?? "null"}. It must be milliseconds since 1970 or a text such as 2026-05-01T12:00:00Z."),
     };
+
+    private static bool IsInRange(double ms) => ms > First && ms < Last;
 
     private DateTimeOffset FromMs(long ms)
     {

@@ -6,6 +6,8 @@ namespace Milena.Connectors.S3;
 /// <summary>Time zones by the names that Java knows.</summary>
 internal static class Zones
 {
+    private static readonly TimeSpan MaxUtcOffset = TimeSpan.FromHours(14);
+
     /// <returns>Null where there is none of that name. An empty name is UTC.</returns>
     public static TimeZoneInfo? Find(string name)
     {
@@ -16,9 +18,14 @@ internal static class Zones
 
         if (name[0] is '+' or '-')
         {
-            return TimeSpan.TryParseExact(name[1..], @"hh\:mm", CultureInfo.InvariantCulture, out var offset) && offset <= TimeSpan.FromHours(14)
-                ? TimeZoneInfo.CreateCustomTimeZone(name, name[0] == '-' ? -offset : offset, name, name)
-                : null;
+            var isValid = TimeSpan.TryParseExact(name[1..], @"hh\:mm", CultureInfo.InvariantCulture, out var magnitude);
+            if (!isValid || magnitude > MaxUtcOffset)
+            {
+                return null;
+            }
+
+            var offset = name[0] == '-' ? -magnitude : magnitude;
+            return TimeZoneInfo.CreateCustomTimeZone(name, offset, name, name);
         }
 
         return TimeZoneInfo.TryFindSystemTimeZoneById(ZoneIds.ToSystemId(name), out var zone) ? zone : null;
@@ -28,7 +35,8 @@ internal static class Zones
     public static DateTimeOffset NextPeriod(this TimeZoneInfo zone, DateTimeOffset now, TimeSpan period)
     {
         var midnight = MidnightOf(zone, TimeZoneInfo.ConvertTime(now, zone).Date);
-        var next = midnight + ((Math.Floor((now - midnight) / period) + 1) * period);
+        var elapsedPeriods = Math.Floor((now - midnight) / period);
+        var next = midnight + ((elapsedPeriods + 1) * period);
         var tomorrow = MidnightOf(zone, TimeZoneInfo.ConvertTime(now, zone).Date.AddDays(1));
         return next < tomorrow ? next : tomorrow;
     }

@@ -39,7 +39,7 @@ public abstract class BucketSourceConnector : SourceConnector
     }
 
     public override ValueTask<IReadOnlyList<IReadOnlyDictionary<string, string?>>> DivideAsync(int max, CancellationToken cancellation) =>
-        new([.. Enumerable.Range(0, max).Select(task => new Dictionary<string, string?>(_settings) { [SourceConfig.Share] = $"{task}/{max}" })]);
+        new([.. Enumerable.Range(0, max).Select(task => CreateTaskSettings(task, max))]);
 
     public override bool? IsExactlyOnce(ConfigValues config) => true;
 
@@ -47,4 +47,7 @@ public abstract class BucketSourceConnector : SourceConnector
         ReadPosition.Check(partition, offset);
 
     public override SourceTask CreateTask() => new BucketSourceTask(_kind);
+
+    private Dictionary<string, string?> CreateTaskSettings(int task, int taskCount) =>
+        new(_settings) { [SourceConfig.Share] = $"{task}/{taskCount}" };
 }

@@ -15,7 +15,9 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
 
     public override Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
-        (_context, _config, _bucket) = (context, config, kind.Open(config));
+        _bucket = kind.Open(config);
+        _context = context;
+        _config = config;
         _plan = new ReadPlan(_bucket, context, config);
         return Task.CompletedTask;
     }
@@ -24,8 +26,14 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
     {
         var records = new List<SourceRecord>();
         var max = _config.GetInt(SourceConfig.BatchSize);
-        while (records.Count == 0 && (_records ??= await OpenNextAsync(cancellation)) is { } open)
+        while (records.Count == 0)
         {
+            _records ??= await OpenNextAsync(cancellation);
+            if (_records is not { } open)
+            {
+                break;
+            }
+
             while (records.Count < max && await open.MoveNextAsync())
             {
                 records.Add(open.Current);
@@ -43,7 +51,11 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
 
     public override async ValueTask DisposeAsync()
     {
-        await (_records?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_records is not null)
+        {
+            await _records.DisposeAsync();
+        }
+
         _bucket?.Dispose();
         await base.DisposeAsync();
     }
@@ -56,7 +68,8 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
         {
             if (_next.Count == 0)
             {
-                await Task.Delay(_isIdle ? _config.GetMs(kind.PollInterval) : TimeSpan.Zero, cancellation);
+                var delay = _isIdle ? _config.GetMs(kind.PollInterval) : TimeSpan.Zero;
+                await Task.Delay(delay, cancellation);
                 _isIdle = false;
                 _next = new Queue<SinkObject>(await _plan.NextAsync(cancellation));
                 _isIdle = _next.Count == 0;
@@ -99,27 +112,33 @@ internal sealed class BucketSourceTask(StoreKind kind) : SourceTask
         }
 
         // Each record is held back until the next one is read, because the offset of the last one says that the object is done.
-        StoredRecord? held = null;
+        StoredRecord? pending = null;
         await foreach (var record in copy.ReadAsync(_context, _config))
         {
-            if (number++ >= position.Next)
+            var isAlreadyRead = number < position.Next;
+            number++;
+            if (isAlreadyRead)
             {
-                if (held is not null)
-                {
-                    yield return RecordOf(held);
-                }
-
-                (held, position) = (record, position with { Object = stored.Offset, Next = number, IsDone = false });
+                continue;
             }
+
+            if (pending is not null)
+            {
+                yield return ToSourceRecord(pending);
+            }
+
+            pending = record;
+            position = position with { Object = stored.Offset, Next = number, IsDone = false };
         }
 
-        _plan.Positions[stored.Series] = position = position.Behind(stored);
-        if (held is not null)
+        position = position.Behind(stored);
+        _plan.Positions[stored.Series] = position;
+        if (pending is not null)
         {
-            yield return RecordOf(held);
+            yield return ToSourceRecord(pending);
         }
 
-        SourceRecord RecordOf(StoredRecord record) =>
+        SourceRecord ToSourceRecord(StoredRecord record) =>
             new(partition, position.ToOffset(), stored.Topic, record.Value.Schema, record.Value.Value, record.Key.Schema, record.Key.Value)
             {
                 Partition = stored.Partition,

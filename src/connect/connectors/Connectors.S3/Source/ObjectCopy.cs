@@ -7,7 +7,7 @@ namespace Milena.Connectors.S3;
 internal sealed record StoredRecord(SchemaAndValue Key, SchemaAndValue Value, IReadOnlyList<Header> Headers);
 
 /// <summary>A local copy of an object with its keys and headers. It puts together what <see cref="ObjectPart"/> has taken apart.</summary>
-internal sealed class ObjectCopy(SinkObject of) : IDisposable
+internal sealed class ObjectCopy(SinkObject original) : IDisposable
 {
     /// <summary>Larger objects go into a temporary file.</summary>
     private const long MaxInMemory = 8 << 20;
@@ -21,9 +21,8 @@ internal sealed class ObjectCopy(SinkObject of) : IDisposable
         {
             foreach (var part in new[] { stored.Values, stored.Keys, stored.Headers }.OfType<SinkObjectPart>())
             {
-                var content = copy._contents[part] = part.Listed.Size > MaxInMemory
-                    ? new FileStream(StagingArea.CreateFile(), FileAccess.ReadWrite, StagingArea.BlockBytes)
-                    : new MemoryStream((int)part.Listed.Size);
+                var content = CreateBuffer(part.Listed.Size);
+                copy._contents[part] = content;
                 await bucket.CopyToAsync(part.Listed.Name, content, cancellation);
             }
 
@@ -44,16 +43,32 @@ internal sealed class ObjectCopy(SinkObject of) : IDisposable
             await CheckCountsAsync(context, config);
         }
 
-        await using var values = Open(of.Values, context, config);
-        await using var keys = Open(of.Keys, context, config);
-        await using var headers = Open(of.Headers, context, config);
-        while (await MoveAsync(values ?? keys!, of.Main))
+        await using var values = Open(original.Values, context, config);
+        await using var keys = Open(original.Keys, context, config);
+        await using var headers = Open(original.Headers, context, config);
+        while (await MoveAsync(values ?? keys!, original.Main))
         {
-            var key = keys is null ? default : values is null ? keys.Current : await NextOfAsync(keys, of.Keys!);
-            yield return new StoredRecord(
-                of.Keys?.Format == FormatConfig.Parquet ? FieldOf(key.Value, "key", of.Keys) : key,
-                values?.Current ?? default,
-                headers is null ? [] : HeadersOf((await NextOfAsync(headers, of.Headers!)).Value, of.Headers!));
+            SchemaAndValue key = default;
+            if (keys is not null)
+            {
+                // Without values, the loop's condition has advanced the keys.
+                key = values is null ? keys.Current : await NextOfAsync(keys, original.Keys!);
+            }
+
+            if (original.Keys?.Format == FormatConfig.Parquet)
+            {
+                key = FieldOf(key.Value, "key", original.Keys);
+            }
+
+            var value = values?.Current ?? default;
+            List<Header>? recordHeaders = null;
+            if (headers is not null)
+            {
+                var storedHeaders = await NextOfAsync(headers, original.Headers!);
+                recordHeaders = HeadersOf(storedHeaders.Value, original.Headers!);
+            }
+
+            yield return new StoredRecord(key, value, recordHeaders ?? []);
         }
     }
 
@@ -63,6 +78,16 @@ internal sealed class ObjectCopy(SinkObject of) : IDisposable
         {
             content.Dispose();
         }
+    }
+
+    private static Stream CreateBuffer(long size)
+    {
+        if (size > MaxInMemory)
+        {
+            return new FileStream(StagingArea.CreateFile(), FileAccess.ReadWrite, StagingArea.BlockBytes);
+        }
+
+        return new MemoryStream((int)size);
     }
 
     private static async ValueTask<bool> MoveAsync(IAsyncEnumerator<SchemaAndValue> reader, SinkObjectPart part)
@@ -100,17 +125,20 @@ internal sealed class ObjectCopy(SinkObject of) : IDisposable
 
     private static List<Header> HeadersOf(object? value, SinkObjectPart part)
     {
-        if ((value as IReadOnlyList<object?> ?? FieldOf(value, "headers", part).Value) is not IReadOnlyList<object?> list)
+        var unwrapped = value is IReadOnlyList<object?> ? value : FieldOf(value, "headers", part).Value;
+        if (unwrapped is not IReadOnlyList<object?> list)
         {
             throw Damaged(part, "A record has no list of headers.");
         }
 
-        return [
-            .. list.Select(item => new Header(
-                FieldOf(item, "key", part).Value as string ?? throw Damaged(part, "A header has no name."),
-                Schema.String.Optional(),
-                FieldOf(item, "value", part).Value))
-        ];
+        var headers = new List<Header>(list.Count);
+        foreach (var item in list)
+        {
+            var name = FieldOf(item, "key", part).Value as string ?? throw Damaged(part, "A header has no name.");
+            headers.Add(new Header(name, Schema.String.Optional(), FieldOf(item, "value", part).Value));
+        }
+
+        return headers;
     }
 
     /// <summary>A separator within a key or a value would shift all that follow, so this comes before the first record.</summary>
@@ -127,11 +155,11 @@ internal sealed class ObjectCopy(SinkObject of) : IDisposable
             }
         }
 
-        if (counts.Keys.FirstOrDefault(part => counts[part] != counts[of.Main]) is { } other)
+        if (counts.Keys.FirstOrDefault(part => counts[part] != counts[original.Main]) is { } other)
         {
             throw Damaged(
-                of.Main,
-                $"It has {counts[of.Main]} records, and {other.Listed.Name} has {counts[other]}. "
+                original.Main,
+                $"It has {counts[original.Main]} records, and {other.Listed.Name} has {counts[other]}. "
                 + $"A key or a value may hold the {FormatConfig.BytesSeparator}.");
         }
     }
