@@ -37,12 +37,18 @@ internal static class ParquetValues
         }
 
         var isStruct = node.Schema.Type == SchemaType.Struct;
-        if (first.Definition < node.Definition + (isStruct ? 0 : 1))
+        var contentLevel = isStruct ? node.Definition : node.Definition + 1;
+        if (first.Definition < contentLevel)
         {
             // Null and an empty list have one entry in each column below them.
             var isNull = first.Definition < node.Definition;
             node.Columns.ForEach(column => column.Take());
-            return isNull ? null : node.Schema.Type == SchemaType.Map ? new Dictionary<object, object?>() : new List<object?>();
+            if (isNull)
+            {
+                return null;
+            }
+
+            return node.Schema.Type == SchemaType.Map ? new Dictionary<object, object?>() : new List<object?>();
         }
 
         if (isStruct)
@@ -63,7 +69,13 @@ internal static class ParquetValues
         }
         while (first.Repetition > node.Repetition);
 
-        return node.Schema.Type == SchemaType.Map ? items.Chunk(2).ToDictionary(entry => entry[0]!, entry => entry[1]) : items;
+        if (node.Schema.Type == SchemaType.Map)
+        {
+            // Keys and values alternate.
+            return items.Chunk(2).ToDictionary(entry => entry[0]!, entry => entry[1]);
+        }
+
+        return items;
     }
 
     private static Node StructOf(IReadOnlyList<Field> fields, bool isOptional, int definition, int repetition)
@@ -75,7 +87,11 @@ internal static class ParquetValues
 
     private static Node NodeOf(Field field, int definition, int repetition)
     {
-        definition += field.IsNullable ? 1 : 0;
+        if (field.IsNullable)
+        {
+            definition++;
+        }
+
         switch (field)
         {
             case StructField nested:
@@ -95,25 +111,35 @@ internal static class ParquetValues
         }
     }
 
-    private static Column? ColumnOf(DataField field) => (field, field.ClrType) switch
+    private static Column? ColumnOf(DataField field)
     {
-        (TimeDataField { Precision: TimeUnitPrecision.Millis }, _) => new Column<int>(
-            field, LogicalTypes.TimeSchema, ms => ms == LogicalTypes.EndOfDay ? ms : new TimeOnly(ms * TimeSpan.TicksPerMillisecond)),
-        (TimeDataField, _) => null,
-        (DecimalDataField number, _) => new Column<Parquet.Data.BigDecimal>(
-            field, LogicalTypes.DecimalSchema(number.Scale), value => new BigDecimal(value.UnscaledValue, number.Scale)),
-        var (_, type) when type == typeof(DateOnly) => new Column<DateOnly>(field, LogicalTypes.DateSchema, value => value),
-        (DateTimeDataField { Unit: DateTimeTimeUnit.Millis, DateTimeFormat: not DateTimeFormat.Impala }, _) =>
-            new Column<DateTime>(field, LogicalTypes.TimestampSchema, value => DateTime.SpecifyKind(value, DateTimeKind.Utc)),
-        var (_, type) when type == typeof(bool) => new Column<bool>(field, Schema.Boolean, value => value),
-        var (_, type) when type == typeof(int) => new Column<int>(field, Schema.Int32, value => value),
-        var (_, type) when type == typeof(long) => new Column<long>(field, Schema.Int64, value => value),
-        var (_, type) when type == typeof(float) => new Column<float>(field, Schema.Float32, value => value),
-        var (_, type) when type == typeof(double) => new Column<double>(field, Schema.Float64, value => value),
-        var (_, type) when type == typeof(ReadOnlyMemory<char>) => new Column<ReadOnlyMemory<char>>(field, Schema.String, value => value.ToString()),
-        var (_, type) when type == typeof(ReadOnlyMemory<byte>) => new Column<ReadOnlyMemory<byte>>(field, Schema.Bytes, value => value.ToArray()),
-        _ => null,
-    };
+        return field switch
+        {
+            TimeDataField { Precision: TimeUnitPrecision.Millis } =>
+                new Column<int>(field, LogicalTypes.TimeSchema, ToTimeOfDay),
+            TimeDataField => null,
+            DecimalDataField number => new Column<Parquet.Data.BigDecimal>(
+                field, LogicalTypes.DecimalSchema(number.Scale), value => new BigDecimal(value.UnscaledValue, number.Scale)),
+            _ when HasType<DateOnly>() => new Column<DateOnly>(field, LogicalTypes.DateSchema, value => value),
+            DateTimeDataField { Unit: DateTimeTimeUnit.Millis, DateTimeFormat: not DateTimeFormat.Impala } =>
+                new Column<DateTime>(field, LogicalTypes.TimestampSchema, value => DateTime.SpecifyKind(value, DateTimeKind.Utc)),
+            _ when HasType<bool>() => new Column<bool>(field, Schema.Boolean, value => value),
+            _ when HasType<int>() => new Column<int>(field, Schema.Int32, value => value),
+            _ when HasType<long>() => new Column<long>(field, Schema.Int64, value => value),
+            _ when HasType<float>() => new Column<float>(field, Schema.Float32, value => value),
+            _ when HasType<double>() => new Column<double>(field, Schema.Float64, value => value),
+            _ when HasType<ReadOnlyMemory<char>>() =>
+                new Column<ReadOnlyMemory<char>>(field, Schema.String, value => value.ToString()),
+            _ when HasType<ReadOnlyMemory<byte>>() =>
+                new Column<ReadOnlyMemory<byte>>(field, Schema.Bytes, value => value.ToArray()),
+            _ => null,
+        };
+
+        bool HasType<T>() => field.ClrType == typeof(T);
+    }
+
+    private static object ToTimeOfDay(int ms) =>
+        ms == LogicalTypes.EndOfDay ? ms : new TimeOnly(ms * TimeSpan.TicksPerMillisecond);
 
     /// <param name="Definition">The level from which it is not null.</param>
     /// <param name="Repetition">The lists and maps above it.</param>
@@ -137,7 +163,7 @@ internal static class ParquetValues
         public abstract object? Take();
     }
 
-    private sealed class Column<T>(DataField place, Schema schema, Func<T, object> convert) : Column(schema)
+    private sealed class Column<T>(DataField dataField, Schema schema, Func<T, object> convert) : Column(schema)
         where T : struct
     {
         private T[] _values = [];
@@ -152,19 +178,28 @@ internal static class ParquetValues
 
         public override async Task LoadAsync(ParquetRowGroupReader group)
         {
-            var count = group.GetMetadata(place)!.MetaData!.NumValues;
+            var count = group.GetMetadata(dataField)!.MetaData!.NumValues;
             _values = new T[count];
             _definitions = new int[count];
             _repetitions = new int[count];
             _entry = 0;
             _value = 0;
             await group.ReadRawAsync<T>(
-                place, _values, LevelsOf(_definitions, place.MaxDefinitionLevel), LevelsOf(_repetitions, place.MaxRepetitionLevel));
+                dataField, _values, LevelsOf(_definitions, dataField.MaxDefinitionLevel), LevelsOf(_repetitions, dataField.MaxRepetitionLevel));
         }
 
-        public override object? Take() => _definitions[_entry++] == place.MaxDefinitionLevel ? convert(_values[_value++]) : null;
+        public override object? Take()
+        {
+            var definition = _definitions[_entry++];
+            if (definition != dataField.MaxDefinitionLevel)
+            {
+                return null;
+            }
+
+            return convert(_values[_value++]);
+        }
 
         /// <returns>Null where the file leaves them out.</returns>
-        private static Memory<int>? LevelsOf(int[] levels, int highest) => highest == 0 ? default(Memory<int>?) : levels.AsMemory();
+        private static Memory<int>? LevelsOf(int[] levels, int maxLevel) => maxLevel == 0 ? default(Memory<int>?) : levels.AsMemory();
     }
 }

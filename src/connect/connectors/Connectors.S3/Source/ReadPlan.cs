@@ -12,9 +12,7 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
     private readonly bool? _wantsKeys = Choice(config, FormatConfig.StoresKeys);
     private readonly bool? _wantsHeaders = Choice(config, FormatConfig.StoresHeaders);
 
-    /// <summary>This task's index, and the number of tasks.</summary>
-    private readonly int[] _share = Array.ConvertAll(
-        (config.Settings.GetValueOrDefault(SourceConfig.Share) ?? "0/1").Split('/'), text => int.Parse(text, CultureInfo.InvariantCulture));
+    private readonly (int TaskIndex, int TaskCount) _share = ParseShare(config);
 
     /// <summary>The objects of the last listing that are not the sink's; null before the first.</summary>
     private HashSet<string>? _others;
@@ -28,33 +26,56 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
         var unread = (await ListAsync(cancellation)).Where(IsUnread);
         var newest = unread.GroupBy(PartitionOf).ToDictionary(objects => objects.Key, objects => objects.Last().Offset);
         var next = new List<SinkObject>();
-        var waitNotice = default(string);
-        // A listing is not atomic: it may show an object and miss an earlier one. So list again, and read only as far as the first listing went.
-        foreach (var partition in newest.Count == 0 ? [] : (await ListAsync(cancellation)).GroupBy(PartitionOf))
+        string? waitNotice = null;
+        if (newest.Count > 0)
         {
-            var hasKeys = _wantsKeys ?? partition.Any(stored => stored.Keys is not null);
-            var hasHeaders = _wantsHeaders ?? partition.Any(stored => stored.Headers is not null);
-            var lastOffsets = partition.GroupBy(stored => stored.Series).ToDictionary(series => series.Key, series => series.Last().Offset);
-            var maxOffset = newest.GetValueOrDefault(partition.Key, -1);
-            foreach (var stored in partition.Where(stored => stored.Offset <= maxOffset && IsUnread(stored)))
+            // A listing is not atomic: it may show an object and miss an earlier one. So list again, and read only as
+            // far as the first listing went.
+            var secondListing = await ListAsync(cancellation);
+            foreach (var partition in secondListing.GroupBy(PartitionOf))
             {
-                // Other sinks write keys and headers after the values, but before the next object of the series.
-                var missing = hasKeys && stored.Keys is null ? FormatConfig.StoresKeys
-                    : hasHeaders && stored.Headers is null ? FormatConfig.StoresHeaders
-                    : null;
-                if (missing is not null && stored.Offset == lastOffsets[stored.Series])
-                {
-                    waitNotice = $"{stored.Main.Listed.Name} waits for the object that {missing} writes beside it. {missing}=false reads on without.";
-                    break;
-                }
-
-                var keys = hasKeys || stored.Values is null ? stored.Keys : null;
-                next.Add(stored with { Keys = keys, Headers = hasHeaders ? stored.Headers : null });
+                var maxOffset = newest.GetValueOrDefault(partition.Key, -1);
+                var notice = CollectReadableObjects([.. partition], maxOffset, next);
+                waitNotice = notice ?? waitNotice;
             }
         }
 
         context.ReportStatus("waiting", waitNotice);
         return [.. next.OrderBy(stored => stored.Offset)];
+    }
+
+    /// <returns>A notice if an object must wait for its keys or headers; otherwise null.</returns>
+    private string? CollectReadableObjects(List<SinkObject> partition, long maxOffset, List<SinkObject> readable)
+    {
+        var hasKeys = _wantsKeys ?? partition.Any(stored => stored.Keys is not null);
+        var hasHeaders = _wantsHeaders ?? partition.Any(stored => stored.Headers is not null);
+        var lastOffsets = partition
+            .GroupBy(stored => stored.Series)
+            .ToDictionary(series => series.Key, series => series.Last().Offset);
+        foreach (var stored in partition.Where(stored => stored.Offset <= maxOffset && IsUnread(stored)))
+        {
+            // Other sinks write keys and headers after the values, but before the next object of the series.
+            var lacksKeys = hasKeys && stored.Keys is null;
+            var lacksHeaders = hasHeaders && stored.Headers is null;
+            var isIncomplete = lacksKeys || lacksHeaders;
+            if (isIncomplete && stored.Offset == lastOffsets[stored.Series])
+            {
+                var setting = lacksKeys ? FormatConfig.StoresKeys : FormatConfig.StoresHeaders;
+                return $"{stored.Main.Listed.Name} waits for the object that {setting} writes beside it. {setting}=false reads on without.";
+            }
+
+            var keys = hasKeys || stored.Values is null ? stored.Keys : null;
+            var headers = hasHeaders ? stored.Headers : null;
+            readable.Add(stored with { Keys = keys, Headers = headers });
+        }
+
+        return null;
+    }
+
+    private static (int TaskIndex, int TaskCount) ParseShare(ConfigValues config)
+    {
+        var parts = (config.Settings.GetValueOrDefault(SourceConfig.Share) ?? "0/1").Split('/');
+        return (int.Parse(parts[0], CultureInfo.InvariantCulture), int.Parse(parts[1], CultureInfo.InvariantCulture));
     }
 
     private static bool? Choice(ConfigValues config, string name) => config.Find(name) is null ? null : config.GetBoolean(name);
@@ -64,8 +85,11 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
     private bool IsUnread(SinkObject stored) => Positions[stored.Series].Lacks(stored);
 
     /// <summary>One task reads all folders of a partition, so that it can order them.</summary>
-    private bool IsOwn(SinkObject stored) =>
-        (Crc32.HashToUInt32(Encoding.UTF8.GetBytes(stored.Topic)) + (long)stored.Partition) % _share[1] == _share[0];
+    private bool IsOwn(SinkObject stored)
+    {
+        long topicHash = Crc32.HashToUInt32(Encoding.UTF8.GetBytes(stored.Topic));
+        return (topicHash + stored.Partition) % _share.TaskCount == _share.TaskIndex;
+    }
 
     private async Task<List<SinkObject>> ListAsync(CancellationToken cancellation)
     {
@@ -76,11 +100,17 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
         }
 
         var (objects, others) = _names.In(listing);
-        context.ReportStatus(
-            "objects",
-            others.Count > 0 ? $"Objects whose names are not the sink's are not read: {others.Count}, such as {others[0].Name}."
-            : objects.Count == 0 ? $"There are no objects below '{string.Join("', '", _names.Prefixes)}' in {bucket.Where}."
-            : null);
+        string? status = null;
+        if (others.Count > 0)
+        {
+            status = $"Objects whose names are not the sink's are not read: {others.Count}, such as {others[0].Name}.";
+        }
+        else if (objects.Count == 0)
+        {
+            status = $"There are no objects below '{string.Join("', '", _names.Prefixes)}' in {bucket.Where}.";
+        }
+
+        context.ReportStatus("objects", status);
         objects.RemoveAll(stored => !IsOwn(stored));
         foreach (var stored in objects.Where(candidate => !Positions.ContainsKey(candidate.Series)))
         {
@@ -97,7 +127,7 @@ internal sealed class ReadPlan(Bucket bucket, ISourceTaskContext context, Config
         var readUntil = _others is null ? Positions.Values.Select(position => position.Written).DefaultIfEmpty().Max() : 0;
         var added = others.FindAll(other => _others?.Contains(other.Name) != true && other.Written.ToUnixTimeMilliseconds() > readUntil);
         _others = [.. others.Select(other => other.Name)];
-        if (added.Count > 0 && _share[0] == 0)
+        if (added.Count > 0 && _share.TaskIndex == 0)
         {
             context.ReportDropped(added[^1].Name, "The object is not read, because its name is none that the sink gives.", added.Count);
         }

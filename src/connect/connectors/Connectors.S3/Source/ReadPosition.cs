@@ -17,23 +17,63 @@ internal sealed record ReadPosition(long Object, long Next, long Written, bool I
     public static Dictionary<string, object?> PartitionOf(string series) => new() { [SeriesName] = series };
 
     /// <exception cref="ConnectException">It is no offset of this connector.</exception>
-    public static ReadPosition Of(IReadOnlyDictionary<string, object?>? offset) =>
-        offset is null ? Start
-        : offset.GetValueOrDefault("object") is long start and >= 0 && offset.GetValueOrDefault("offset", start) is long next
-            && offset.GetValueOrDefault("written", 0L) is long written && offset.GetValueOrDefault("done", false) is bool isDone
-            ? new ReadPosition(start, next, written, isDone)
-            : throw new ConnectException("""An offset names the object to begin with by the number in its name, such as {"object": 1000}.""");
+    public static ReadPosition Of(IReadOnlyDictionary<string, object?>? offset)
+    {
+        if (offset is null)
+        {
+            return Start;
+        }
+
+        var start = GetField<long>("object", fallback: null);
+        if (start < 0)
+        {
+            throw CreateError();
+        }
+
+        return new ReadPosition(
+            Object: start,
+            Next: GetField<long>("offset", fallback: start),
+            Written: GetField<long>("written", fallback: 0L),
+            IsDone: GetField<bool>("done", fallback: false));
+
+        T GetField<T>(string name, object? fallback)
+        {
+            if (offset.GetValueOrDefault(name, fallback) is not T value)
+            {
+                throw CreateError();
+            }
+
+            return value;
+        }
+
+        static ConnectException CreateError() =>
+            new("""An offset names the object to begin with by the number in its name, such as {"object": 1000}.""");
+    }
 
     /// <exception cref="ConnectException">A task could not continue from there.</exception>
-    public static void Check(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset) =>
-        _ = offset is null || (partition.Count == 1 && partition.GetValueOrDefault(SeriesName) is string)
-            ? Of(offset)
-            : throw new ConnectException(
+    public static void Check(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
+    {
+        if (offset is null)
+        {
+            return;
+        }
+
+        if (partition.Count != 1 || partition.GetValueOrDefault(SeriesName) is not string)
+        {
+            throw new ConnectException(
                 $$"""A partition is what its objects' names begin with, such as {"{{SeriesName}}": "topics/orders/partition=0/orders+0+"}.""");
+        }
+
+        _ = Of(offset);
+    }
 
     /// <summary>Whether the object may have records that are not read yet.</summary>
-    public bool Lacks(SinkObject stored) =>
-        stored.Offset > Object || (stored.Offset == Object && !IsDone) || (Written > 0 && stored.Written > Written);
+    public bool Lacks(SinkObject stored)
+    {
+        var isPartlyRead = stored.Offset == Object && !IsDone;
+        var wasReplaced = Written > 0 && stored.Written > Written;
+        return stored.Offset > Object || isPartlyRead || wasReplaced;
+    }
 
     /// <summary>The position at the end of an object.</summary>
     public ReadPosition Behind(SinkObject stored) =>

@@ -45,22 +45,27 @@ internal sealed class SinkObjects
         var bytes = config.GetString(FormatConfig.BytesExtension);
         if (!_endings.ContainsKey(bytes) || SinkConfig.ClassName(config.Find(FormatConfig.Values) ?? "") == FormatConfig.Bytes)
         {
-            (_endings[bytes], _endings[$"{bytes}.gz"]) = ((FormatConfig.Bytes, false), (FormatConfig.Bytes, true));
+            _endings[bytes] = (FormatConfig.Bytes, IsGzip: false);
+            _endings[$"{bytes}.gz"] = (FormatConfig.Bytes, IsGzip: true);
         }
 
-        var top = config.GetString(SinkConfig.TopicsDir).Trim();
-        var between = config.GetString(SinkConfig.DirectoryDelimiter);
-        top = top.Length == 0 ? "" : top + between;
+        var root = config.GetString(SinkConfig.TopicsDir).Trim();
+        var delimiter = config.GetString(SinkConfig.DirectoryDelimiter);
+        if (root.Length > 0)
+        {
+            root += delimiter;
+        }
+
         _topics = config.GetList(SourceConfig.Topics);
-        Prefixes = _topics.Count > 0 ? [.. _topics.Distinct().Select(topic => top + topic + between)] : [top];
-        _tombstones = between + config.GetString(SinkConfig.TombstoneFolder) + between;
-        var inPath = Regex.Escape(between);
+        Prefixes = _topics.Count > 0 ? [.. _topics.Distinct().Select(topic => root + topic + delimiter)] : [root];
+        _tombstones = delimiter + config.GetString(SinkConfig.TombstoneFolder) + delimiter;
+        var inPath = Regex.Escape(delimiter);
         var inName = Regex.Escape(config.GetString(SinkConfig.FileDelimiter));
 
         // The delimiter of folders may be a letter of the topic. The end of the name has the topic too, unless a transform has renamed it.
         var folder = $@"((?<topic>[A-Za-z0-9._-]+){inPath}.*{inPath}\k<topic>|(?<topic>[A-Za-z0-9._-]+?){inPath}.*)";
         _name = new Regex(
-            $"^(?<series>{Regex.Escape(top)}{folder}{inName}(?<partition>[0-9]{{1,9}}){inName})"
+            $"^(?<series>{Regex.Escape(root)}{folder}{inName}(?<partition>[0-9]{{1,9}}){inName})"
                 + $@"0*(?<offset>[0-9]{{1,18}})(?<part>\.keys|\.headers)?(?<ending>{string.Join('|', _endings.Keys.Select(Regex.Escape))})$",
             RegexOptions.ExplicitCapture);
     }
@@ -84,21 +89,26 @@ internal sealed class SinkObjects
 
             var series = name["series"].Value;
             var offset = long.Parse(name["offset"].ValueSpan, CultureInfo.InvariantCulture);
-            var stored = found.GetValueOrDefault((series, offset)) ?? new SinkObject(
-                name["topic"].Value, int.Parse(name["partition"].ValueSpan, CultureInfo.InvariantCulture), series, offset, null, null, null);
+            var partition = int.Parse(name["partition"].ValueSpan, CultureInfo.InvariantCulture);
+            var stored = found.GetValueOrDefault((series, offset))
+                ?? new SinkObject(name["topic"].Value, partition, series, offset, Values: null, Keys: null, Headers: null);
             var (format, isGzip) = _endings[name["ending"].Value];
             var part = new SinkObjectPart(listed, format, isGzip);
             found[(series, offset)] = name["part"].Value switch
             {
                 ".keys" => stored with { Keys = part },
                 // Headers are never written as bytes, even where the user reads lines of JSON as such.
-                ".headers" => stored with { Headers = format == FormatConfig.Bytes ? part with { Format = FormatConfig.Json } : part },
+                ".headers" when format == FormatConfig.Bytes =>
+                    stored with { Headers = part with { Format = FormatConfig.Json } },
+                ".headers" => stored with { Headers = part },
                 _ => stored with { Values = part },
             };
         }
 
-        return ([.. found.Values.Where(sinkObject => HasRecords(sinkObject) && IsWanted(sinkObject))
-            .OrderBy(sinkObject => sinkObject.Offset)], others);
+        var objects = found.Values
+            .Where(sinkObject => HasRecords(sinkObject) && IsWanted(sinkObject))
+            .OrderBy(sinkObject => sinkObject.Offset);
+        return ([.. objects], others);
     }
 
     private bool IsWanted(SinkObject stored) => _topics.Count == 0 || _topics.Contains(stored.Topic);

@@ -28,8 +28,9 @@ internal static class StreamValues
     {
         var container = new AvroContainer("It", content);
         var reader = context.CreateAvroReader(container.Schema);
-        while (container.ReadBlock() is var (count, packed))
+        while (container.ReadBlock() is { } storedBlock)
         {
+            var (count, packed) = storedBlock;
             var block = container.Unpack(packed);
             for (var i = 0; i < count; i++)
             {
@@ -53,17 +54,26 @@ internal static class StreamValues
         var end = 0;
         while (true)
         {
-            while (buffer.AsSpan(start..end).IndexOf(separator) is var length and >= 0)
+            var length = buffer.AsSpan(start..end).IndexOf(separator);
+            if (length >= 0)
             {
                 yield return buffer.AsMemory(start, length);
                 start += length + separator.Length;
+                continue;
             }
 
+            // Move the incomplete piece to the front, to make room for the rest of it.
             buffer.AsSpan(start..end).CopyTo(buffer);
-            (start, end) = (0, end - start);
+            end -= start;
+            start = 0;
             if (end == buffer.Length)
             {
-                Array.Resize(ref buffer, end < MaxBytes ? 2 * end : throw new DataException($"A record is longer than {MaxBytes} bytes."));
+                if (end >= MaxBytes)
+                {
+                    throw new DataException($"A record is longer than {MaxBytes} bytes.");
+                }
+
+                Array.Resize(ref buffer, 2 * end);
             }
 
             var count = content.ReadAtLeast(buffer.AsSpan(end), buffer.Length - end, throwOnEndOfStream: false);
@@ -95,10 +105,19 @@ internal static class StreamValues
     private static object NumberOf(string text)
     {
         var number = double.Parse(text, CultureInfo.InvariantCulture);
-        var isExact = (text.Length <= SafeLength && double.IsNormal(number))
-            || text == JavaText.Of(number)
-            || (double.IsFinite(number) && DigitsOf(text) == DigitsOf(number.ToString(CultureInfo.InvariantCulture)));
-        return isExact && text.AsSpan().ContainsAny('.', 'e', 'E') ? number : BigDecimal.Parse(text);
+        var isDouble = IsExact(number, text) && text.AsSpan().ContainsAny('.', 'e', 'E');
+        return isDouble ? number : BigDecimal.Parse(text);
+    }
+
+    private static bool IsExact(double number, string text)
+    {
+        var isShort = text.Length <= SafeLength && double.IsNormal(number);
+        if (isShort || text == JavaText.Of(number))
+        {
+            return true;
+        }
+
+        return double.IsFinite(number) && DigitsOf(text) == DigitsOf(number.ToString(CultureInfo.InvariantCulture));
     }
 
     private static string DigitsOf(string number) => string.Concat(number.Split('e', 'E')[0].Where(char.IsAsciiDigit)).Trim('0');

@@ -17,11 +17,11 @@ internal sealed class StagedBytes(StagingArea area) : IDisposable
     {
         while (bytes.Length > 0)
         {
-            var capacity = Math.Min(bytes.Length, StagingArea.BlockBytes - _tailLength);
-            Grow(_tailLength + capacity);
-            bytes[..capacity].CopyTo(_tail.AsSpan(_tailLength));
-            _tailLength += capacity;
-            bytes = bytes[capacity..];
+            var count = Math.Min(bytes.Length, StagingArea.BlockBytes - _tailLength);
+            Grow(_tailLength + count);
+            bytes[..count].CopyTo(_tail.AsSpan(_tailLength));
+            _tailLength += count;
+            bytes = bytes[count..];
             if (_tailLength == StagingArea.BlockBytes)
             {
                 _blocks.Add(area.Keep(_tail!));
@@ -58,7 +58,8 @@ internal sealed class StagedBytes(StagingArea area) : IDisposable
             return;
         }
 
-        var larger = ArrayPool<byte>.Shared.Rent(Math.Min(StagingArea.BlockBytes, Math.Max(FirstBytes, Math.Max(needed, _tailLength * 2))));
+        var capacity = Math.Clamp(Math.Max(needed, _tailLength * 2), FirstBytes, StagingArea.BlockBytes);
+        var larger = ArrayPool<byte>.Shared.Rent(capacity);
         if (_tail is not null)
         {
             _tail.AsSpan(0, _tailLength).CopyTo(larger);
@@ -68,10 +69,10 @@ internal sealed class StagedBytes(StagingArea area) : IDisposable
         _tail = larger;
     }
 
-    private int Read(long at, Span<byte> into)
+    private int Read(long position, Span<byte> into)
     {
-        var index = (int)(at / StagingArea.BlockBytes);
-        var offset = (int)(at % StagingArea.BlockBytes);
+        var index = (int)(position / StagingArea.BlockBytes);
+        var offset = (int)(position % StagingArea.BlockBytes);
         if (index < _blocks.Count)
         {
             return area.Read(_blocks[index], offset, into);

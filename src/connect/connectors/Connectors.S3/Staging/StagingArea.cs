@@ -28,15 +28,16 @@ internal sealed class StagingArea(long memoryLimit) : IDisposable
             return new StagedBlock(block, 0);
         }
 
-        if (!_freePlaces.TryPop(out var place))
+        if (!_freePlaces.TryPop(out var position))
         {
-            place = _fileEnd;
+            position = _fileEnd;
             _fileEnd += BlockBytes;
         }
 
-        RandomAccess.Write(_file ??= CreateFile(), block.AsSpan(0, BlockBytes), place);
+        _file ??= CreateFile();
+        RandomAccess.Write(_file, block.AsSpan(0, BlockBytes), position);
         ArrayPool<byte>.Shared.Return(block);
-        return new StagedBlock(null, place);
+        return new StagedBlock(null, position);
     }
 
     public void Free(StagedBlock block)

@@ -73,8 +73,9 @@ internal sealed class AzureKind() : StoreKind("azblob")
         }
     }
 
-    private AzureSettings SettingsOf(ConfigValues config) => Complete(
-        new AzureSettings
+    private AzureSettings SettingsOf(ConfigValues config)
+    {
+        var settings = new AzureSettings
         {
             Bucket = config.GetString(Container),
             Prefix = "",
@@ -82,6 +83,7 @@ internal sealed class AzureKind() : StoreKind("azblob")
             Key = Given(config, Key),
             SasToken = Given(config, SasToken),
             ConnectionString = Given(config, ConnectionString),
-        },
-        config);
+        };
+        return Complete(settings, config);
+    }
 }

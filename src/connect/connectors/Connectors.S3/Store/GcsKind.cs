@@ -17,11 +17,17 @@ internal sealed class GcsKind() : StoreKind("gcs")
 
     public override IReadOnlyList<string> WithoutEffect => ["gcs.retry.backoff.ms"];
 
-    public override Bucket Open(ConfigValues config) => new GcsBucket(
-        Complete(
-            new GcsSettings { Bucket = config.GetString(Name), Prefix = "", KeyJson = Given(config, KeyJson), KeyPath = Given(config, KeyPath) },
-            config),
-        new GcsSettingNames(Name, $"set {KeyPath} or {KeyJson}"));
+    public override Bucket Open(ConfigValues config)
+    {
+        var settings = new GcsSettings
+        {
+            Bucket = config.GetString(Name),
+            Prefix = "",
+            KeyJson = Given(config, KeyJson),
+            KeyPath = Given(config, KeyPath),
+        };
+        return new GcsBucket(Complete(settings, config), new GcsSettingNames(Name, $"set {KeyPath} or {KeyJson}"));
+    }
 
     protected override IEnumerable<ConfigKey> OwnKeys() =>
     [

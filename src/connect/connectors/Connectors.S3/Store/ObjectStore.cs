@@ -24,9 +24,14 @@ internal sealed partial class ObjectStore(ConfigValues config, StoreKind kind, I
     /// <exception cref="StoreException">The store is unavailable or overloaded.</exception>
     public async Task RemovePartsAsync(string key, CancellationToken cancellation)
     {
+        if (_cannotList)
+        {
+            return;
+        }
+
         try
         {
-            await (_cannotList ? Task.CompletedTask : Bucket.AbortUploadsAsync(key, cancellation));
+            await Bucket.AbortUploadsAsync(key, cancellation);
         }
         catch (IOException e) when (e is not StoreException { IsTemporary: true })
         {

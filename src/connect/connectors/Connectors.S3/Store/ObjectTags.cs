@@ -13,10 +13,8 @@ internal sealed partial class ObjectTags
 
     private ObjectTags(ConfigValues config, ILogger log)
     {
-        _fixed =
-        [
-            .. config.GetList(StoreConfig.Tags).Select(tag => tag.Split(':', 2)).Select(pair => KeyValuePair.Create(pair[0].Trim(), pair[1].Trim()))
-        ];
+        var pairs = config.GetList(StoreConfig.Tags).Select(tag => tag.Split(':', 2));
+        _fixed = [.. pairs.Select(pair => KeyValuePair.Create(pair[0].Trim(), pair[1].Trim()))];
         _isNeeded = config.GetString(StoreConfig.TaggingErrors).Equals("fail", StringComparison.OrdinalIgnoreCase);
         _log = log;
     }

@@ -27,15 +27,15 @@ internal sealed class S3Kind(bool reads = false) : StoreKind("s3")
             KeyId = Given(config, StoreConfig.KeyId),
             Secret = Given(config, StoreConfig.Secret),
             IsAnonymous = SinkConfig.ClassName(config.GetString(StoreConfig.Provider)) == "AnonymousCredentialsProvider",
-            Acl = reads ? null : Given(config, StoreConfig.Acl),
-            Encryption = reads ? null : Given(config, StoreConfig.Encryption),
-            KmsKey = reads ? null : Given(config, StoreConfig.KmsKey),
+            Acl = FindSinkSetting(config, StoreConfig.Acl),
+            Encryption = FindSinkSetting(config, StoreConfig.Encryption),
+            KmsKey = FindSinkSetting(config, StoreConfig.KmsKey),
             CustomerKey = Given(config, StoreConfig.CustomerKey),
         };
-        var names = new S3SettingNames(
-            StoreConfig.Bucket, Url, StoreConfig.Region, $"set {StoreConfig.KeyId} and {StoreConfig.Secret}",
-            reads ? "s3:ListBucket and s3:GetObject" : "s3:PutObject and s3:AbortMultipartUpload");
-        if (settings.KeyId is null != settings.Secret is null)
+        var credentialsAdvice = $"set {StoreConfig.KeyId} and {StoreConfig.Secret}";
+        var permissions = reads ? "s3:ListBucket and s3:GetObject" : "s3:PutObject and s3:AbortMultipartUpload";
+        var names = new S3SettingNames(StoreConfig.Bucket, Url, StoreConfig.Region, credentialsAdvice, permissions);
+        if (HasIncompleteAccessKey(config))
         {
             throw new ConfigException($"{StoreConfig.KeyId} and {StoreConfig.Secret} belong together.");
         }
@@ -53,9 +53,18 @@ internal sealed class S3Kind(bool reads = false) : StoreKind("s3")
             yield return new ConfigProblem(StoreConfig.PathStyle, $"{StoreConfig.Accelerates}=true needs {StoreConfig.PathStyle}=false.");
         }
 
-        if (Given(config, StoreConfig.KeyId) is null != Given(config, StoreConfig.Secret) is null)
+        if (HasIncompleteAccessKey(config))
         {
             yield return new ConfigProblem(StoreConfig.KeyId, $"{StoreConfig.KeyId} and {StoreConfig.Secret} belong together.");
         }
+    }
+
+    private string? FindSinkSetting(ConfigValues config, string name) => reads ? null : Given(config, name);
+
+    private static bool HasIncompleteAccessKey(ConfigValues config)
+    {
+        var hasKeyId = Given(config, StoreConfig.KeyId) is not null;
+        var hasSecret = Given(config, StoreConfig.Secret) is not null;
+        return hasKeyId != hasSecret;
     }
 }

@@ -40,12 +40,14 @@ internal abstract class StoreKind(string prefix)
 
     private string ProxyPassword => $"{prefix}.proxy.password";
 
-    public static string? FindUrlProblem(object value) =>
-        (string)value is "" || (Uri.TryCreate((string)value, UriKind.Absolute, out var url) && url.Scheme is "http" or "https")
-            ? null
-            : "It must be a URL such as http://minio:9000";
+    public static string? FindUrlProblem(object value)
+    {
+        var text = (string)value;
+        var isHttpUrl = Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https";
+        return text == "" || isHttpUrl ? null : "It must be a URL such as http://minio:9000";
+    }
 
-    /// <summary>The settings of the way to the store, which sinks and sources have.</summary>
+    /// <summary>The connection settings, which sinks and sources share.</summary>
     public IEnumerable<ConfigKey> Keys()
     {
         var own = OwnKeys().ToList();
@@ -85,14 +87,18 @@ internal abstract class StoreKind(string prefix)
             return problems;
         }
 
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(CheckTimeout);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(CheckTimeout);
         try
         {
             using var bucket = Open(config);
-            return await bucket.IsMissingAsync(limit.Token)
-                ? [new ConfigProblem(BucketName, $"{ObjectStore.Capitalize(bucket.Where)} does not exist. Create it first.")]
-                : [];
+            if (!await bucket.IsMissingAsync(timeout.Token))
+            {
+                return [];
+            }
+
+            var message = $"{ObjectStore.Capitalize(bucket.Where)} does not exist. Create it first.";
+            return [new ConfigProblem(BucketName, message)];
         }
         catch (ConfigException e)
         {
@@ -119,15 +125,27 @@ internal abstract class StoreKind(string prefix)
         where T : BucketSettings
     {
         var proxy = Given(config, ProxyUrl) is { } url ? new Uri(url) : null;
-        var login = proxy?.UserInfo.Split(':', 2) ?? [""];
-        var user = config.Find(ProxyUser) ?? Uri.UnescapeDataString(login[0]);
+        var proxyLogin = FindProxyLogin(config, proxy);
         return settings with
         {
             Url = Given(config, Url),
             Proxy = proxy,
-            ProxyLogin = user.Length > 0 ? new NetworkCredential(user, config.Find(ProxyPassword) ?? Uri.UnescapeDataString(login[^1])) : null,
+            ProxyLogin = proxyLogin,
             Retries = config.GetInt(Retries),
             AttemptTimeout = Timeout,
         };
+    }
+
+    /// <summary>The settings take precedence over the user and password in the proxy's URL.</summary>
+    private NetworkCredential? FindProxyLogin(ConfigValues config, Uri? proxy)
+    {
+        var userInfo = proxy?.UserInfo.Split(':', 2) ?? [""];
+        var user = config.Find(ProxyUser) ?? Uri.UnescapeDataString(userInfo[0]);
+        if (user.Length == 0)
+        {
+            return null;
+        }
+
+        return new NetworkCredential(user, config.Find(ProxyPassword) ?? Uri.UnescapeDataString(userInfo[^1]));
     }
 }

@@ -51,35 +51,53 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
         }
     }
 
-    private static JsonElement? Reply(JsonElement response, string kind) =>
-        response.EnumerateArray().Where(message => message.GetProperty("channel").GetString() == kind).Select(message => (JsonElement?)message)
-            .FirstOrDefault();
+    private static JsonElement? Reply(JsonElement response, string metaChannel)
+    {
+        foreach (var message in response.EnumerateArray())
+        {
+            if (message.GetProperty("channel").GetString() == metaChannel)
+            {
+                return message;
+            }
+        }
+
+        return null;
+    }
 
     private static bool IsSuccessful(JsonElement reply) =>
         reply.TryGetProperty("successful", out var successful) && successful.ValueKind == JsonValueKind.True;
 
     private static string ErrorOf(JsonElement reply)
     {
-        var reason = reply.TryGetProperty("ext", out var ext) && ext.TryGetProperty("sfdc", out var inner)
-                && inner.TryGetProperty("failureReason", out var cause)
-            ? cause.GetString()
-            : null;
-        return reason ?? (reply.TryGetProperty("error", out var error) ? error.GetString() ?? "" : "no reason");
+        if (FindFailureReason(reply) is { } reason)
+        {
+            return reason;
+        }
+
+        return reply.TryGetProperty("error", out var error) ? error.GetString() ?? "" : "no reason";
+    }
+
+    private static string? FindFailureReason(JsonElement reply)
+    {
+        if (!reply.TryGetProperty("ext", out var extension) || !extension.TryGetProperty("sfdc", out var details))
+        {
+            return null;
+        }
+
+        return details.TryGetProperty("failureReason", out var reason) ? reason.GetString() : null;
     }
 
     private async Task HandshakeAsync(CancellationToken cancellation)
     {
-        var response = await SendAsync(
-            new()
-            {
-                ["channel"] = "/meta/handshake",
-                ["version"] = "1.0",
-                ["minimumVersion"] = "1.0",
-                ["supportedConnectionTypes"] = new[] { "long-polling" },
-                ["ext"] = new Dictionary<string, object> { ["replay"] = true }
-            },
-            null,
-            cancellation);
+        var request = new Dictionary<string, object?>
+        {
+            ["channel"] = "/meta/handshake",
+            ["version"] = "1.0",
+            ["minimumVersion"] = "1.0",
+            ["supportedConnectionTypes"] = new[] { "long-polling" },
+            ["ext"] = new Dictionary<string, object> { ["replay"] = true }
+        };
+        var response = await SendAsync(request, timeout: null, cancellation);
         var reply = Reply(response, "/meta/handshake") ?? throw new RetriableException("Salesforce responds to a handshake with nothing.");
         if (!IsSuccessful(reply))
         {
@@ -93,16 +111,15 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
     {
         while (true)
         {
-            var response = await SendAsync(
-                new()
-                {
-                    ["channel"] = "/meta/subscribe",
-                    ["clientId"] = _clientId,
-                    ["subscription"] = channel,
-                    ["ext"] = new Dictionary<string, object> { ["replay"] = new Dictionary<string, object> { [channel] = _replayId } }
-                },
-                null,
-                cancellation);
+            var replayIds = new Dictionary<string, object> { [channel] = _replayId };
+            var request = new Dictionary<string, object?>
+            {
+                ["channel"] = "/meta/subscribe",
+                ["clientId"] = _clientId,
+                ["subscription"] = channel,
+                ["ext"] = new Dictionary<string, object> { ["replay"] = replayIds }
+            };
+            var response = await SendAsync(request, timeout: null, cancellation);
             var reply = Reply(response, "/meta/subscribe") ?? throw new RetriableException("Salesforce responds to a subscription with nothing.");
             if (IsSuccessful(reply))
             {
@@ -116,8 +133,10 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
                 continue;
             }
 
-            if (error.StartsWith("401", StringComparison.Ordinal) || error.Contains("Unknown client", StringComparison.OrdinalIgnoreCase)
-                || error.StartsWith('5'))
+            var isSessionLost = error.StartsWith("401", StringComparison.Ordinal)
+                || error.Contains("Unknown client", StringComparison.OrdinalIgnoreCase);
+            var isServerError = error.StartsWith('5');
+            if (isSessionLost || isServerError)
             {
                 Disconnect(reply);
             }
@@ -141,11 +160,15 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
 
     private IReadOnlyList<ChannelEvent> Events(JsonElement response)
     {
-        var events = response.EnumerateArray()
-            .Where(message => message.GetProperty("channel").GetString() == channel && message.TryGetProperty("data", out _))
-            .Select(
-                message => new ChannelEvent(message.GetProperty("data"), message.GetProperty("data").GetProperty("event").GetProperty("replayId")))
-            .ToList();
+        var events = new List<ChannelEvent>();
+        foreach (var message in response.EnumerateArray())
+        {
+            if (message.GetProperty("channel").GetString() == channel && message.TryGetProperty("data", out var data))
+            {
+                events.Add(new ChannelEvent(data, data.GetProperty("event").GetProperty("replayId")));
+            }
+        }
+
         if (events.Count > 0)
         {
             _replayId = events[^1].ReplayId;
@@ -156,7 +179,8 @@ internal sealed class EventChannel(SalesforceClient client, string channel, Json
 
     private async Task<JsonElement> SendAsync(Dictionary<string, object?> message, TimeSpan? timeout, CancellationToken cancellation)
     {
-        message["id"] = (++_messageId).ToString(System.Globalization.CultureInfo.InvariantCulture);
+        _messageId++;
+        message["id"] = _messageId.ToString(System.Globalization.CultureInfo.InvariantCulture);
         try
         {
             using var response = await client.SendAsync(

@@ -20,12 +20,9 @@ internal sealed class EventRecords(
         if (channelEvent.Data.TryGetProperty("sobject", out var changed))
         {
             var notice = channelEvent.Data.GetProperty("event");
-            return
-            [
-                Make(
-                    changed, name, notice.GetProperty("type").GetString()!, changed.TryGetProperty("Id", out var known) ? known.GetString() : null,
-                    TimeOf(notice, "createdDate"), offset)
-            ];
+            var noticeType = notice.GetProperty("type").GetString()!;
+            var changedId = changed.TryGetProperty("Id", out var idJson) ? idJson.GetString() : null;
+            return [Make(changed, name, noticeType, changedId, TimeOf(notice, "createdDate"), offset)];
         }
 
         var payload = channelEvent.Data.GetProperty("payload");
@@ -42,9 +39,12 @@ internal sealed class EventRecords(
         }
 
         var ids = header.GetProperty("recordIds").EnumerateArray().Select(id => id.GetString()).DefaultIfEmpty().ToList();
-        var committed = header.TryGetProperty("commitTimestamp", out var at) && at.TryGetInt64(out var milliseconds)
-            ? DateTimeOffset.FromUnixTimeMilliseconds(milliseconds)
-            : (DateTimeOffset?)null;
+        DateTimeOffset? committed = null;
+        if (header.TryGetProperty("commitTimestamp", out var timestamp) && timestamp.TryGetInt64(out var milliseconds))
+        {
+            committed = DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
+        }
+
         var eventType = change.ToLowerInvariant() switch
         {
             "create" => "created",
@@ -53,34 +53,51 @@ internal sealed class EventRecords(
             "undelete" => "undeleted",
             var other => other,
         };
-        return [.. ids.Select((id, index) => Make(payload, entity, eventType, id, committed, index == ids.Count - 1 ? offset : before))];
+        var records = new List<SourceRecord>(ids.Count);
+        for (var i = 0; i < ids.Count; i++)
+        {
+            var recordOffset = i == ids.Count - 1 ? offset : before;
+            records.Add(Make(payload, entity, eventType, ids[i], committed, recordOffset));
+        }
+
+        return records;
     }
 
-    public static IReadOnlyDictionary<string, object?> OffsetOf(JsonElement replayId) =>
-        new Dictionary<string, object?>
+    public static IReadOnlyDictionary<string, object?> OffsetOf(JsonElement replayId)
+    {
+        if (replayId.ValueKind == JsonValueKind.Number && replayId.TryGetInt64(out var number))
         {
-            [ReplayName] = replayId.ValueKind == JsonValueKind.Number && replayId.TryGetInt64(out var number) ? number : replayId.ToString()
-        };
+            return new Dictionary<string, object?> { [ReplayName] = number };
+        }
 
-    private static DateTimeOffset? TimeOf(JsonElement json, string member) =>
-        json.TryGetProperty(member, out var date) && date.ValueKind == JsonValueKind.String
-                && DateTimeOffset.TryParse(date.GetString(), System.Globalization.CultureInfo.InvariantCulture, out var time)
-            ? time
-            : null;
+        return new Dictionary<string, object?> { [ReplayName] = replayId.ToString() };
+    }
+
+    private static DateTimeOffset? TimeOf(JsonElement json, string member)
+    {
+        if (!json.TryGetProperty(member, out var date) || date.ValueKind != JsonValueKind.String)
+        {
+            return null;
+        }
+
+        var culture = System.Globalization.CultureInfo.InvariantCulture;
+        return DateTimeOffset.TryParse(date.GetString(), culture, out var time) ? time : null;
+    }
 
     private SourceRecord Make(
         JsonElement payload, string objectType, string eventType, string? id, DateTimeOffset? time, IReadOnlyDictionary<string, object?> offset)
     {
         var value = (Dictionary<object, object?>)ReadJson(payload)!;
-        (value[ObjectType.ObjectTypeField], value[ObjectType.EventTypeField]) = (objectType, eventType);
+        value[ObjectType.ObjectTypeField] = objectType;
+        value[ObjectType.EventTypeField] = eventType;
         if (id is not null)
         {
             value["Id"] = id;
         }
 
-        return new SourceRecord(
-            partition, offset, SalesforceKeys.TopicOf(config, objectType, eventType), null, value, id is null ? null : Schema.String, id,
-            Timestamp: time);
+        var topic = SalesforceKeys.TopicOf(config, objectType, eventType);
+        var keySchema = id is null ? null : Schema.String;
+        return new SourceRecord(partition, offset, topic, null, value, keySchema, id, Timestamp: time);
     }
 
     private static object? ReadJson(JsonElement json) => json.ValueKind switch

@@ -26,7 +26,8 @@ public abstract class EventSourceConnector : SourceConnector
 
     public sealed override void CheckOffset(IReadOnlyDictionary<string, object?> partition, IReadOnlyDictionary<string, object?>? offset)
     {
-        if (!partition.ContainsKey("channel") || offset is { Count: > 0 } && !offset.ContainsKey(EventRecords.ReplayName))
+        var lacksReplayId = offset is { Count: > 0 } && !offset.ContainsKey(EventRecords.ReplayName);
+        if (!partition.ContainsKey("channel") || lacksReplayId)
         {
             throw new ConnectException(
                 """The partition of this connector is {"channel": "/data/LeadChangeEvent"}, and its offset {"replayId": 123}.""");
