@@ -7,6 +7,8 @@ namespace Milena.Connectors.Salesforce;
 internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path, string Name)> findChannel) : SourceTask
 {
     private const string Failure = "Salesforce";
+    private const int ReplayNewEvents = -1;
+    private const int ReplayAllEvents = -2;
 
     /// <summary>The longest wait within one poll. Salesforce's long poll takes minutes, and continues in the background meanwhile.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(5);
@@ -29,23 +31,10 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
         var stored = (await context.FindOffsetAsync(partition, cancellation))?.GetValueOrDefault(EventRecords.ReplayName);
         var start = stored is null ? Code(config.GetString(EventKeys.Start)) : JsonSerializer.SerializeToElement(stored);
         _offset = EventRecords.OffsetOf(start);
-        _channel = new EventChannel(_client, path, start, () =>
-        {
-            var behavior = config.GetString(EventKeys.InvalidReplay).ToLowerInvariant();
-            context.ReportStatus(
-                "replay",
-                "Salesforce does not keep the last event any more. Events may be missing; it goes on with "
-                + $"{(behavior == "all" ? "all that are kept" : "new ones")} ({EventKeys.InvalidReplay}).");
-            return Code(behavior);
-        });
-        _records = new EventRecords(
-            config,
-            name,
-            partition,
-            [
-                .. (config.Settings.GetValueOrDefault(EventKeys.Entities) ?? "")
-                    .Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-            ]);
+        _channel = new EventChannel(_client, path, start, () => HandleExpiredReplayId(config));
+        var entityList = config.Settings.GetValueOrDefault(EventKeys.Entities) ?? "";
+        var entities = entityList.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        _records = new EventRecords(config, name, partition, entities);
     }
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
@@ -97,6 +86,21 @@ internal sealed class SalesforceEventSourceTask(Func<ConfigValues, (string Path,
         await base.DisposeAsync();
     }
 
-    /// <summary>Salesforce's special replay ids: -1 for new events, -2 for all.</summary>
-    private static JsonElement Code(string start) => EventChannel.Number(start.Equals("all", StringComparison.OrdinalIgnoreCase) ? -2 : -1);
+    /// <returns>The replay id to continue with.</returns>
+    private JsonElement HandleExpiredReplayId(ConfigValues config)
+    {
+        var behavior = config.GetString(EventKeys.InvalidReplay).ToLowerInvariant();
+        var nextEvents = behavior == "all" ? "all that are kept" : "new ones";
+        _context.ReportStatus(
+            "replay",
+            "Salesforce does not keep the last event any more. Events may be missing; it goes on with "
+            + $"{nextEvents} ({EventKeys.InvalidReplay}).");
+        return Code(behavior);
+    }
+
+    private static JsonElement Code(string start)
+    {
+        var replayId = start.Equals("all", StringComparison.OrdinalIgnoreCase) ? ReplayAllEvents : ReplayNewEvents;
+        return EventChannel.Number(replayId);
+    }
 }

@@ -39,8 +39,10 @@ internal static class QueryKeys
         },
     ];
 
-    public static string? FindNameProblem(object value) =>
-        ((string)value).Length > 0 && ((string)value).All(character => char.IsAsciiLetterOrDigit(character) || character == '_')
-            ? null
-            : "It must be a name such as Lead or Invoice__c";
+    public static string? FindNameProblem(object value)
+    {
+        var name = (string)value;
+        var isValid = name.Length > 0 && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter == '_');
+        return isValid ? null : "It must be a name such as Lead or Invoice__c";
+    }
 }

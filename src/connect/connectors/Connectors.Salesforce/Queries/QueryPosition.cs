@@ -9,6 +9,7 @@ internal sealed record QueryPosition(DateTimeOffset Time, string? Id)
     private const string TimeName = "SystemModstamp";
     private const string IdName = "Id";
     private const string Format = "yyyy-MM-dd'T'HH:mm:ss.fff'Z'";
+    private const DateTimeStyles Utc = DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal;
 
     /// <returns>Null for no offset.</returns>
     /// <exception cref="ConnectException">The offset is invalid.</exception>
@@ -20,13 +21,15 @@ internal sealed record QueryPosition(DateTimeOffset Time, string? Id)
         }
 
         var id = offset.GetValueOrDefault(IdName) as string;
-        return DateTimeOffset.TryParse(
-                offset.GetValueOrDefault(TimeName) as string, CultureInfo.InvariantCulture,
-                DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal, out var time)
-            && (id is null || id.All(char.IsAsciiLetterOrDigit))
-            ? new QueryPosition(time, id)
-            : throw new ConnectException(
+        var isIdValid = id is null || id.All(char.IsAsciiLetterOrDigit);
+        var timeText = offset.GetValueOrDefault(TimeName) as string;
+        if (!isIdValid || !DateTimeOffset.TryParse(timeText, CultureInfo.InvariantCulture, Utc, out var time))
+        {
+            throw new ConnectException(
                 $$"""The offset of this connector is {"{{TimeName}}": "2026-01-31T12:00:00.000Z", "{{IdName}}": "003…"}. The id may be left out.""");
+        }
+
+        return new QueryPosition(time, id);
     }
 
     public static string Write(DateTimeOffset time) => time.UtcDateTime.ToString(Format, CultureInfo.InvariantCulture);
@@ -34,6 +37,14 @@ internal sealed record QueryPosition(DateTimeOffset Time, string? Id)
     public IReadOnlyDictionary<string, object?> ToOffset() => new Dictionary<string, object?> { [TimeName] = Write(Time), [IdName] = Id };
 
     /// <summary>The SOQL condition for the records after this one.</summary>
-    public string ToCondition() =>
-        Id is null ? $"SystemModstamp >= {Write(Time)}" : $"(SystemModstamp > {Write(Time)} OR (SystemModstamp = {Write(Time)} AND Id > '{Id}'))";
+    public string ToCondition()
+    {
+        var time = Write(Time);
+        if (Id is null)
+        {
+            return $"SystemModstamp >= {time}";
+        }
+
+        return $"(SystemModstamp > {time} OR (SystemModstamp = {time} AND Id > '{Id}'))";
+    }
 }

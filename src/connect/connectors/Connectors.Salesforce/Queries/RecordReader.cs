@@ -22,16 +22,7 @@ internal sealed class RecordReader
         _config = config;
         _type = type;
         _partition = partition;
-        var named = config.GetList(QueryKeys.Fields).Where(text => text.Length > 0).ToList();
-        _fields = named.Count == 0
-            ? [.. type.Fields.Where(field => field.IsQueryable)]
-            :
-            [
-                .. named.Prepend("Id").Distinct(StringComparer.OrdinalIgnoreCase)
-                    .Select(
-                        name => type.Find(name)
-                            ?? throw new ConnectException($"{type.Name} has no field '{name}' ({QueryKeys.Fields}), or the user may not see it."))
-            ];
+        _fields = SelectFields(config, type);
         if (type.Find(Time) is null)
         {
             throw new ConnectException($"{type.Name} has no {Time}, by which changes are found.");
@@ -58,7 +49,8 @@ internal sealed class RecordReader
         }
 
         var query = $"SELECT {string.Join(',', _selected)} FROM {_type.Name} WHERE {string.Join(" AND ", conditions)} ORDER BY {Time}, Id";
-        return $"{(_config.GetBoolean(QueryKeys.Deleted) ? "queryAll" : "query")}/?q={Uri.EscapeDataString(query)}";
+        var resource = _config.GetBoolean(QueryKeys.Deleted) ? "queryAll" : "query";
+        return $"{resource}/?q={Uri.EscapeDataString(query)}";
     }
 
     /// <param name="known">The time up to which records were read before. A record that was created later is new.</param>
@@ -66,19 +58,45 @@ internal sealed class RecordReader
     {
         var id = json.GetProperty("Id").GetString()!;
         var time = ObjectType.ReadTime(json.GetProperty(Time).GetString()!);
-        var isDeleted = json.TryGetProperty(Deleted, out var deleted) && deleted.ValueKind == JsonValueKind.True;
-        var isNew = known is null
-            || (json.TryGetProperty(Created, out var created) && created.ValueKind == JsonValueKind.String
-                && ObjectType.ReadTime(created.GetString()!) >= known);
-        var eventType = isDeleted ? "deleted" : isNew ? "created" : "updated";
+        var eventType = GetEventType(json, known);
         var value = new Struct(_schema) { [ObjectType.ObjectTypeField] = _type.Name, [ObjectType.EventTypeField] = eventType };
         foreach (var field in _fields)
         {
             value[field.Name] = json.TryGetProperty(field.Name, out var member) ? ObjectType.Read(field, member) : null;
         }
 
-        return new SourceRecord(
-            _partition, new QueryPosition(time, id).ToOffset(), SalesforceKeys.TopicOf(_config, _type.Name, eventType), _schema, value, Schema.String,
-            id, Timestamp: time);
+        var offset = new QueryPosition(time, id).ToOffset();
+        var topic = SalesforceKeys.TopicOf(_config, _type.Name, eventType);
+        return new SourceRecord(_partition, offset, topic, _schema, value, Schema.String, id, Timestamp: time);
     }
+
+    private static List<ObjectField> SelectFields(ConfigValues config, ObjectType type)
+    {
+        var names = config.GetList(QueryKeys.Fields).Where(name => name.Length > 0).ToList();
+        if (names.Count == 0)
+        {
+            return [.. type.Fields.Where(field => field.IsQueryable)];
+        }
+
+        return [.. names.Prepend("Id").Distinct(StringComparer.OrdinalIgnoreCase).Select(GetField)];
+
+        ObjectField GetField(string name) => type.Find(name)
+            ?? throw new ConnectException($"{type.Name} has no field '{name}' ({QueryKeys.Fields}), or the user may not see it.");
+    }
+
+    private static string GetEventType(JsonElement json, DateTimeOffset? readUntil)
+    {
+        var isNew = readUntil is null || IsCreatedSince(json, readUntil.Value);
+        if (json.TryGetProperty(Deleted, out var deleted) && deleted.ValueKind == JsonValueKind.True)
+        {
+            return "deleted";
+        }
+
+        return isNew ? "created" : "updated";
+    }
+
+    private static bool IsCreatedSince(JsonElement json, DateTimeOffset time) =>
+        json.TryGetProperty(Created, out var created)
+        && created.ValueKind == JsonValueKind.String
+        && ObjectType.ReadTime(created.GetString()!) >= time;
 }

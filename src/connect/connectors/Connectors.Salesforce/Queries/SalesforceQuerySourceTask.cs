@@ -7,6 +7,8 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
 {
     private const long MaxWaitMs = 5000;
     private const string Failure = "Salesforce";
+    private const int UriTooLong = 414;
+    private const int HeadersTooLarge = 431;
 
     private ISourceTaskContext _context = null!;
     private ConfigValues _config = null!;
@@ -25,7 +27,10 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
 
     public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
     {
-        (_context, _config, _client, _partition) = (context, config, new SalesforceClient(config), PartitionOf(config));
+        _context = context;
+        _config = config;
+        _client = new SalesforceClient(config);
+        _partition = PartitionOf(config);
         _position = QueryPosition.From(await context.FindOffsetAsync(_partition, cancellation));
         _known = _position?.Time;
         if (_position is null && config.Find(QueryKeys.Since) is { } since)
@@ -36,7 +41,8 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
 
     public override async ValueTask<IReadOnlyList<SourceRecord>> PollAsync(CancellationToken cancellation)
     {
-        if (_dueAt - Environment.TickCount64 is > 0 and var wait)
+        var wait = _dueAt - Environment.TickCount64;
+        if (wait > 0)
         {
             await Task.Delay(TimeSpan.FromMilliseconds(Math.Min(wait, MaxWaitMs)), cancellation);
             return [];
@@ -69,8 +75,12 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
 
     private async Task<IReadOnlyList<SourceRecord>> ReadPageAsync(CancellationToken cancellation)
     {
-        _reader ??= new RecordReader(
-            _config, await ObjectType.DescribeAsync(_client, _config.GetString(SalesforceKeys.Object), cancellation), _partition);
+        if (_reader is null)
+        {
+            var type = await ObjectType.DescribeAsync(_client, _config.GetString(SalesforceKeys.Object), cancellation);
+            _reader = new RecordReader(_config, type, _partition);
+        }
+
         JsonDocument response;
         if (_nextPage is null)
         {
@@ -116,7 +126,7 @@ internal sealed class SalesforceQuerySourceTask : SourceTask
         {
             return await _client.CallAsync(HttpMethod.Get, path, null, cancellation);
         }
-        catch (SalesforceException e) when (e.Status is 414 or 431)
+        catch (SalesforceException e) when (e.Status is UriTooLong or HeadersTooLarge)
         {
             throw new ConnectException(
                 $"{_config.GetString(SalesforceKeys.Object)} has more fields than fit into a query. Name those that you need: {QueryKeys.Fields}.",

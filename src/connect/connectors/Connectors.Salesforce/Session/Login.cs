@@ -17,41 +17,60 @@ internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<Key
     public static Login From(ConfigValues config)
     {
         var instance = new Uri(config.GetString(SalesforceKeys.Instance));
-        var grant = config.Find(SalesforceKeys.Grant)?.ToUpperInvariant()
-            ?? (config.Find(SalesforceKeys.KeyStore) is { Length: > 0 } ? SalesforceKeys.JwtGrant
-                : config.Find(SalesforceKeys.User) is { Length: > 0 } ? SalesforceKeys.PasswordGrant
-                : SalesforceKeys.ClientGrant);
+        var grant = config.Find(SalesforceKeys.Grant)?.ToUpperInvariant() ?? InferGrant(config);
         var client = config.GetString(SalesforceKeys.ClientId);
-        return new Login(new Uri(instance, "/services/oauth2/token"), grant switch
+        var address = new Uri(instance, "/services/oauth2/token");
+        if (grant == SalesforceKeys.JwtGrant)
         {
-            SalesforceKeys.JwtGrant =>
-                ByAssertion(
-                    client, config.GetString(SalesforceKeys.User), config.Find(SalesforceKeys.Audience) ?? AudienceOf(instance),
-                    ReadKey(config.GetString(SalesforceKeys.KeyStore), config.Find(SalesforceKeys.KeyStoreSecret))),
-            SalesforceKeys.ClientGrant =>
-                Always(
-                    new("grant_type", "client_credentials"), new("client_id", client),
-                    new("client_secret", config.GetString(SalesforceKeys.ClientSecret))),
-            _ => Always(
-                new("grant_type", "password"), new("client_id", client), new("client_secret", config.GetString(SalesforceKeys.ClientSecret)),
-                new("username", config.GetString(SalesforceKeys.User)),
-                new("password", config.GetString(SalesforceKeys.Secret) + config.Find(SalesforceKeys.SecurityToken))),
-        });
+            var user = config.GetString(SalesforceKeys.User);
+            var audience = config.Find(SalesforceKeys.Audience) ?? AudienceOf(instance);
+            var key = ReadKey(config.GetString(SalesforceKeys.KeyStore), config.Find(SalesforceKeys.KeyStoreSecret));
+            return new Login(address, now => CreateAssertionForm(client, user, audience, key, now));
+        }
+
+        var usesPassword = grant != SalesforceKeys.ClientGrant;
+        var grantType = usesPassword ? "password" : "client_credentials";
+        List<KeyValuePair<string, string>> form =
+        [
+            new("grant_type", grantType),
+            new("client_id", client),
+            new("client_secret", config.GetString(SalesforceKeys.ClientSecret)),
+        ];
+        if (usesPassword)
+        {
+            form.Add(new("username", config.GetString(SalesforceKeys.User)));
+            form.Add(new("password", config.GetString(SalesforceKeys.Secret) + config.Find(SalesforceKeys.SecurityToken)));
+        }
+
+        return new Login(address, _ => form);
+    }
+
+    private static string InferGrant(ConfigValues config)
+    {
+        if (config.Find(SalesforceKeys.KeyStore) is { Length: > 0 })
+        {
+            return SalesforceKeys.JwtGrant;
+        }
+
+        var hasUser = config.Find(SalesforceKeys.User) is { Length: > 0 };
+        return hasUser ? SalesforceKeys.PasswordGrant : SalesforceKeys.ClientGrant;
     }
 
     /// <summary>The audience of an assertion. It is Salesforce's login server, even if the instance is a customer's domain.</summary>
-    private static string AudienceOf(Uri instance) => instance.Host switch
+    private static string AudienceOf(Uri instance)
     {
-        var host when !host.EndsWith(".salesforce.com", StringComparison.OrdinalIgnoreCase) => instance.GetLeftPart(UriPartial.Authority),
-        var host when host.StartsWith("test.", StringComparison.OrdinalIgnoreCase) => "https://test.salesforce.com",
-        var host when host.Contains(".sandbox.", StringComparison.OrdinalIgnoreCase) => "https://test.salesforce.com",
-        _ => "https://login.salesforce.com",
-    };
+        if (!instance.Host.EndsWith(".salesforce.com", StringComparison.OrdinalIgnoreCase))
+        {
+            return instance.GetLeftPart(UriPartial.Authority);
+        }
 
-    private static Func<DateTimeOffset, IReadOnlyList<KeyValuePair<string, string>>> Always(params KeyValuePair<string, string>[] form) => _ => form;
+        var isSandbox = instance.Host.StartsWith("test.", StringComparison.OrdinalIgnoreCase)
+            || instance.Host.Contains(".sandbox.", StringComparison.OrdinalIgnoreCase);
+        return isSandbox ? "https://test.salesforce.com" : "https://login.salesforce.com";
+    }
 
-    private static Func<DateTimeOffset, IReadOnlyList<KeyValuePair<string, string>>> ByAssertion(
-        string client, string user, string audience, RSA key) => now =>
+    private static KeyValuePair<string, string>[] CreateAssertionForm(
+        string client, string user, string audience, RSA key, DateTimeOffset now)
     {
         var claims = new Dictionary<string, object>
         {
@@ -63,7 +82,7 @@ internal sealed record Login(Uri Address, Func<DateTimeOffset, IReadOnlyList<Key
         var signed = $"{Encode("""{"alg":"RS256"}"""u8)}.{Encode(JsonSerializer.SerializeToUtf8Bytes(claims))}";
         var signature = key.SignData(Encoding.ASCII.GetBytes(signed), HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
         return [new("grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer"), new("assertion", $"{signed}.{Encode(signature)}")];
-    };
+    }
 
     private static string Encode(ReadOnlySpan<byte> bytes) => Base64Url.EncodeToString(bytes);
 

@@ -18,8 +18,11 @@ internal sealed class ObjectType
 
     private readonly Dictionary<string, ObjectField> _fields;
 
-    private ObjectType(string name, IEnumerable<ObjectField> fields) =>
-        (Name, _fields) = (name, fields.ToDictionary(field => field.Name, StringComparer.OrdinalIgnoreCase));
+    private ObjectType(string name, IEnumerable<ObjectField> fields)
+    {
+        Name = name;
+        _fields = fields.ToDictionary(field => field.Name, StringComparer.OrdinalIgnoreCase);
+    }
 
     public string Name { get; }
 
@@ -33,9 +36,7 @@ internal sealed class ObjectType
             using var json = await client.CallAsync(HttpMethod.Get, $"sobjects/{Uri.EscapeDataString(name)}/describe", null, cancellation);
             return new ObjectType(
                 json.RootElement.GetProperty("name").GetString()!,
-                json.RootElement.GetProperty("fields").EnumerateArray().Select(field => new ObjectField(
-                    field.GetProperty("name").GetString()!, field.GetProperty("type").GetString()!, field.GetProperty("createable").GetBoolean(),
-                    field.GetProperty("updateable").GetBoolean())));
+                json.RootElement.GetProperty("fields").EnumerateArray().Select(ParseField));
         }
         catch (SalesforceException e) when (e.Status == 404)
         {
@@ -82,6 +83,12 @@ internal sealed class ObjectType
         DateTimeOffset.ParseExact(
             text, ["yyyy-MM-dd'T'HH:mm:ss.fffzzz", "yyyy-MM-dd'T'HH:mm:sszzz", "yyyy-MM-dd'T'HH:mm:ss.fff'Z'", "yyyy-MM-dd'T'HH:mm:ss'Z'"],
             CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal);
+
+    private static ObjectField ParseField(JsonElement description) => new(
+        description.GetProperty("name").GetString()!,
+        description.GetProperty("type").GetString()!,
+        description.GetProperty("createable").GetBoolean(),
+        description.GetProperty("updateable").GetBoolean());
 
     private static Schema SchemaOf(ObjectField field) => field.Type switch
     {

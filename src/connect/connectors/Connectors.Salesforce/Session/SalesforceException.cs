@@ -6,6 +6,8 @@ namespace Milena.Connectors.Salesforce;
 /// <param name="code">Such as <c>INVALID_FIELD</c>; empty where there is none.</param>
 internal sealed class SalesforceException(int status, string code, string message, TimeSpan retryAfter = default) : ConnectException(message)
 {
+    private const int MaxQuotedLength = 200;
+
     public int Status => status;
 
     public string Code => code;
@@ -34,17 +36,15 @@ internal sealed class SalesforceException(int status, string code, string messag
         try
         {
             using var json = JsonDocument.Parse(body);
-            var error = json.RootElement.ValueKind == JsonValueKind.Array && json.RootElement.GetArrayLength() > 0
-                ? json.RootElement[0]
-                : json.RootElement;
+            var root = json.RootElement;
+            var isErrorList = root.ValueKind == JsonValueKind.Array && root.GetArrayLength() > 0;
+            var error = isErrorList ? root[0] : root;
             var code = Find(error, "errorCode") ?? Find(error, "error");
             if (code is not null)
             {
+                var detail = Find(error, "message") ?? Find(error, "error_description");
                 return new SalesforceException(
-                    status,
-                    code,
-                    $"Salesforce responded with {status} {code}: {Find(error, "message") ?? Find(error, "error_description")}",
-                    retryAfter);
+                    status, code, $"Salesforce responded with {status} {code}: {detail}", retryAfter);
             }
         }
         catch (JsonException)
@@ -53,12 +53,22 @@ internal sealed class SalesforceException(int status, string code, string messag
         }
 
         var text = string.Join(' ', body.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
+        if (text.Length > MaxQuotedLength)
+        {
+            text = $"{text[..MaxQuotedLength]}…";
+        }
+
         return new SalesforceException(
-            status, "", $"Salesforce responded with {status} {response.ReasonPhrase}: {(text.Length > 200 ? $"{text[..200]}…" : text)}", retryAfter);
+            status, code: "", $"Salesforce responded with {status} {response.ReasonPhrase}: {text}", retryAfter);
     }
 
-    private static string? Find(JsonElement error, string name) =>
-        error.ValueKind == JsonValueKind.Object && error.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String
-            ? value.GetString()
-            : null;
+    private static string? Find(JsonElement error, string name)
+    {
+        if (error.ValueKind != JsonValueKind.Object || !error.TryGetProperty(name, out var value))
+        {
+            return null;
+        }
+
+        return value.ValueKind == JsonValueKind.String ? value.GetString() : null;
+    }
 }

@@ -33,7 +33,7 @@ internal static class SalesforceKeys
             + "which CLIENT_CREDENTIALS needs.")
         {
             Default = "https://login.salesforce.com", Importance = ConfigImportance.High, Group = "Connection",
-            FindProblem = value => IsAddress((string)value) ? null : "It must be an address such as https://login.salesforce.com",
+            FindProblem = FindAddressProblem,
         },
         new(
             Grant, ConfigType.String,
@@ -64,8 +64,7 @@ internal static class SalesforceKeys
         new(Version, ConfigType.String, "The version of the API, such as 65.0.")
         {
             Default = "latest", Group = "Connection", Importance = ConfigImportance.Low,
-            FindProblem = value =>
-                (string)value == "latest" || System.Version.TryParse((string)value, out _) ? null : "It must be a version such as 65.0, or latest",
+            FindProblem = FindVersionProblem,
         },
         new(Proxy, ConfigType.String, "The proxy: host:port.") { Group = "Connection", Importance = ConfigImportance.Low },
         new(Timeout, ConfigType.Long, "The longest wait for a response.")
@@ -93,5 +92,16 @@ internal static class SalesforceKeys
     /// <summary>Finds problems that involve several settings.</summary>
     public static IReadOnlyList<ConfigProblem> FindProblems(ConfigValues config) => ConfigChecks.ProblemsOf(Grant, () => Login.From(config));
 
-    private static bool IsAddress(string text) => Uri.TryCreate(text, UriKind.Absolute, out var address) && address.Scheme is "http" or "https";
+    private static string? FindAddressProblem(object value)
+    {
+        var isValid = Uri.TryCreate((string)value, UriKind.Absolute, out var url) && url.Scheme is "http" or "https";
+        return isValid ? null : "It must be an address such as https://login.salesforce.com";
+    }
+
+    private static string? FindVersionProblem(object value)
+    {
+        var version = (string)value;
+        var isValid = version == "latest" || System.Version.TryParse(version, out _);
+        return isValid ? null : "It must be a version such as 65.0, or latest";
+    }
 }

@@ -12,8 +12,7 @@ internal sealed class CompoundFields(ObjectType type, IReadOnlyCollection<string
         var changed = header?.GetValueOrDefault("changedFields") as IReadOnlyList<object?> ?? [];
         foreach (var (name, value) in fields.ToList())
         {
-            if (type.Find(name) is not ({ Type: "address" or "location" } or { Name: "Name", IsCreatable: false, IsUpdatable: false })
-                || IsIgnored(name))
+            if (!IsCompound(type.Find(name)) || IsIgnored(name))
             {
                 continue;
             }
@@ -38,6 +37,9 @@ internal sealed class CompoundFields(ObjectType type, IReadOnlyCollection<string
         }
     }
 
+    private static bool IsCompound(ObjectField? field) =>
+        field is { Type: "address" or "location" } or { Name: "Name", IsCreatable: false, IsUpdatable: false };
+
     private static Dictionary<string, object?>? MembersOf(object? value) => value switch
     {
         Struct members => members.Schema.Fields.ToDictionary(field => field.Name, field => members[field.Name]),
@@ -46,10 +48,20 @@ internal sealed class CompoundFields(ObjectType type, IReadOnlyCollection<string
     };
 
     /// <summary>The part City is <c>MailingCity</c> in <c>MailingAddress</c>, and <c>Site__City__s</c> in <c>Site__c</c>.</summary>
-    private static string NameOfPart(string compound, string part) =>
-        compound.EndsWith("__c", StringComparison.OrdinalIgnoreCase) ? $"{compound[..^1]}{part}__s"
-        : compound.EndsWith("Address", StringComparison.OrdinalIgnoreCase) ? compound[..^"Address".Length] + part
-        : part;
+    private static string NameOfPart(string compound, string part)
+    {
+        if (compound.EndsWith("__c", StringComparison.OrdinalIgnoreCase))
+        {
+            return $"{compound[..^1]}{part}__s";
+        }
+
+        if (compound.EndsWith("Address", StringComparison.OrdinalIgnoreCase))
+        {
+            return compound[..^"Address".Length] + part;
+        }
+
+        return part;
+    }
 
     private bool IsIgnored(string name) => ignored.Contains(name, StringComparer.OrdinalIgnoreCase);
 }

@@ -32,28 +32,37 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
     {
         if (record.Value is null)
         {
-            return new SObjectChange(
-                record, SObjectOperation.Delete, TextOf(record.Key) ?? throw new DataException("The record has neither a key nor a value."),
-                new Dictionary<string, object?>());
+            var key = TextOf(record.Key) ?? throw new DataException("The record has neither a key nor a value.");
+            return new SObjectChange(record, SObjectOperation.Delete, key, new Dictionary<string, object?>());
         }
 
         var fields = FieldsOf(record.Value);
-        var operation = settings.Operation ?? (fields.GetValueOrDefault(ObjectType.EventTypeField) as string)?.ToLowerInvariant() switch
+        var operation = settings.Operation ?? ChooseOperation(fields);
+        var id = operation == SObjectOperation.Insert ? null : GetId(fields);
+        var writable = operation == SObjectOperation.Delete ? [] : Writable(fields, operation);
+        return new SObjectChange(record, operation, id, writable);
+    }
+
+    private SObjectOperation ChooseOperation(Dictionary<string, object?> fields)
+    {
+        var eventType = fields.GetValueOrDefault(ObjectType.EventTypeField) as string;
+        return eventType?.ToLowerInvariant() switch
         {
-            "created" when settings.Otherwise == SObjectOperation.Upsert => SObjectOperation.Upsert,
-            "updated" when settings.Otherwise == SObjectOperation.Upsert => SObjectOperation.Upsert,
+            "created" or "updated" when settings.Otherwise == SObjectOperation.Upsert => SObjectOperation.Upsert,
             "created" => SObjectOperation.Insert,
             "updated" => SObjectOperation.Update,
             "deleted" => SObjectOperation.Delete,
             null => settings.Otherwise,
-            var other => throw new DataException($"Nothing is known to do for a record whose {ObjectType.EventTypeField} is '{other}'."),
+            var other => throw new DataException(
+                $"Nothing is known to do for a record whose {ObjectType.EventTypeField} is '{other}'."),
         };
-        var id = operation == SObjectOperation.Insert
-            ? null
-            : TextOf(fields.GetValueOrDefault(settings.ExternalId ?? IdName))
-                ?? throw new DataException($"The record has no {settings.ExternalId ?? IdName}, by which Salesforce finds it.");
-        return new SObjectChange(
-            record, operation, id, operation == SObjectOperation.Delete ? new Dictionary<string, object?>() : Writable(fields, operation));
+    }
+
+    private string GetId(Dictionary<string, object?> fields)
+    {
+        var idField = settings.ExternalId ?? IdName;
+        return TextOf(fields.GetValueOrDefault(idField))
+            ?? throw new DataException($"The record has no {idField}, by which Salesforce finds it.");
     }
 
     private static Dictionary<string, object?> FieldsOf(object value) => value switch
@@ -75,7 +84,10 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
     };
 
     /// <summary>Converts each value by itself, so that a bad one rejects its record and not the whole request.</summary>
-    private static JsonElement ToJson(ObjectField field, object? value) => JsonElement.Parse(Json.ToUtf8(null, (field.Type, value) switch
+    private static JsonElement ToJson(ObjectField field, object? value) =>
+        JsonElement.Parse(Json.ToUtf8(null, ConvertValue(field, value)).Span);
+
+    private static object? ConvertValue(ObjectField field, object? value) => (field.Type, value) switch
     {
         ("date", int or (long and < 1_000_000)) => Write(field, TimeOf(field, value, TimeSpan.TicksPerDay)),
         ("date" or "datetime", long) => Write(field, TimeOf(field, value, TimeSpan.TicksPerMillisecond)),
@@ -85,22 +97,28 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
         (_, Struct or IReadOnlyDictionary<object, object?> or IReadOnlyList<object?>) =>
             throw new DataException($"The field {field.Name} of {field.Type} cannot take a value with parts."),
         _ => value,
-    }).Span);
+    };
 
     /// <param name="number">A count of units since 1970.</param>
     private static DateTime TimeOf(ObjectField field, object number, long ticksPerUnit)
     {
         var ticks = DateTime.UnixEpoch.Ticks + ((Int128)Convert.ToInt64(number, CultureInfo.InvariantCulture) * ticksPerUnit);
-        return ticks >= 0 && ticks <= DateTime.MaxValue.Ticks
-            ? new DateTime((long)ticks, DateTimeKind.Utc)
-            : throw OutOfRange(field, number);
+        if (ticks < 0 || ticks > DateTime.MaxValue.Ticks)
+        {
+            throw OutOfRange(field, number);
+        }
+
+        return new DateTime((long)ticks, DateTimeKind.Utc);
     }
 
     private static DataException OutOfRange(ObjectField field, object number) =>
         new($"{number} is no {field.Type} that the field {field.Name} can take. {SObjectSinkSettings.IgnoredKey} leaves fields out.");
 
-    private static string Write(ObjectField field, DateTime time) =>
-        time.ToString(field.Type == "date" ? "yyyy-MM-dd" : "yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+    private static string Write(ObjectField field, DateTime time)
+    {
+        var format = field.Type == "date" ? "yyyy-MM-dd" : "yyyy-MM-dd'T'HH:mm:ss.fff'Z'";
+        return time.ToString(format, CultureInfo.InvariantCulture);
+    }
 
     private Dictionary<string, object?> Writable(Dictionary<string, object?> fields, SObjectOperation operation)
     {
@@ -108,9 +126,9 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
         var result = new Dictionary<string, object?>();
         foreach (var (name, value) in fields)
         {
-            if (Known.Contains(name) || name.Equals(IdName, StringComparison.OrdinalIgnoreCase)
-                || name.Equals(settings.ExternalId, StringComparison.OrdinalIgnoreCase)
-                || settings.Ignored.Contains(name, StringComparer.OrdinalIgnoreCase))
+            var isId = name.Equals(IdName, StringComparison.OrdinalIgnoreCase)
+                || name.Equals(settings.ExternalId, StringComparison.OrdinalIgnoreCase);
+            if (isId || Known.Contains(name) || settings.Ignored.Contains(name, StringComparer.OrdinalIgnoreCase))
             {
                 continue;
             }
@@ -124,16 +142,19 @@ internal sealed class SObjectRecords(SObjectSinkSettings settings, ObjectType ty
                 SObjectOperation.Update => field.IsUpdatable,
                 _ => field.IsCreatable && field.IsUpdatable,
             };
+            var isIgnoredReference = settings.IgnoresReferences && field.Type == "reference";
+            var isNullInInsert = value is null && operation == SObjectOperation.Insert;
+
             // Skip read-only fields instead of failing: records from the Salesforce sources contain fields that Salesforce fills itself.
-            if (isWritable && !(settings.IgnoresReferences && field.Type == "reference") && !(value is null && operation == SObjectOperation.Insert))
+            if (isWritable && !isIgnoredReference && !isNullInInsert)
             {
                 result[field.Name] = ToJson(field, value);
             }
         }
 
-        if (settings.ExternalId is { } externalId && operation == SObjectOperation.Insert && fields.GetValueOrDefault(externalId) is { } own)
+        if (settings.ExternalId is { } externalId && operation == SObjectOperation.Insert && fields.GetValueOrDefault(externalId) is { } externalIdValue)
         {
-            result[externalId] = type.Find(externalId) is { } field ? ToJson(field, own) : TextOf(own);
+            result[externalId] = type.Find(externalId) is { } field ? ToJson(field, externalIdValue) : TextOf(externalIdValue);
         }
 
         return result;

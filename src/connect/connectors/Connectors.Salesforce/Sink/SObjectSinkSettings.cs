@@ -68,10 +68,15 @@ internal sealed record SObjectSinkSettings(
         }
 
         return new SObjectSinkSettings(
-            config.GetString(SalesforceKeys.Object), config.GetBoolean(OverrideKey) ? operation : null, externalId,
-            [.. config.GetList(IgnoredKey).Where(text => text.Length > 0)],
-            config.GetBoolean(IgnoresReferencesKey), config.GetString(OnErrorsKey).ToLowerInvariant())
-        { Otherwise = operation };
+            Object: config.GetString(SalesforceKeys.Object),
+            Operation: config.GetBoolean(OverrideKey) ? operation : null,
+            ExternalId: externalId,
+            Ignored: [.. config.GetList(IgnoredKey).Where(text => text.Length > 0)],
+            IgnoresReferences: config.GetBoolean(IgnoresReferencesKey),
+            OnErrors: config.GetString(OnErrorsKey).ToLowerInvariant())
+        {
+            Otherwise = operation,
+        };
     }
 
     /// <summary>The operation for records that name none.</summary>

@@ -22,7 +22,8 @@ internal sealed partial class SObjectSinkTask() : BatchSinkTask("Salesforce")
 
     protected override Task StartAsync(ConfigValues config, CancellationToken cancellation)
     {
-        (_settings, _client) = (SObjectSinkSettings.From(config), new SalesforceClient(config));
+        _settings = SObjectSinkSettings.From(config);
+        _client = new SalesforceClient(config);
         return Task.CompletedTask;
     }
 
@@ -31,7 +32,8 @@ internal sealed partial class SObjectSinkTask() : BatchSinkTask("Salesforce")
         if (_records is null)
         {
             var type = await ObjectType.DescribeAsync(_client, _settings.Object, cancellation);
-            (_writer, _records) = (new SObjectWriter(_client, _settings, type), new SObjectRecords(_settings, type));
+            _writer = new SObjectWriter(_client, _settings, type);
+            _records = new SObjectRecords(_settings, type);
         }
 
         var batch = new List<SObjectChange>();
@@ -50,9 +52,9 @@ internal sealed partial class SObjectSinkTask() : BatchSinkTask("Salesforce")
             }
 
             // Salesforce refuses a request that has the same record twice.
-            if (batch.Count > 0
-                && (batch.Count == SObjectWriter.MaxChanges || batch[0].Operation != change.Operation
-                    || (change.Id is not null && ids.Contains(change.Id))))
+            var isDuplicate = change.Id is not null && ids.Contains(change.Id);
+            var changesOperation = batch.Count > 0 && batch[0].Operation != change.Operation;
+            if (batch.Count == SObjectWriter.MaxChanges || changesOperation || isDuplicate)
             {
                 await SendBatchAsync(batch, cancellation);
                 batch.Clear();
@@ -98,7 +100,14 @@ internal sealed partial class SObjectSinkTask() : BatchSinkTask("Salesforce")
             throw new BatchRejectedException(e.Message, e);
         }
 
-        results.FindAll(result => result.Error is null).ForEach(result => MarkDone(result.Record));
+        foreach (var (record, error) in results)
+        {
+            if (error is null)
+            {
+                MarkDone(record);
+            }
+        }
+
         foreach (var (record, error) in results)
         {
             if (error is { IsDataError: true })

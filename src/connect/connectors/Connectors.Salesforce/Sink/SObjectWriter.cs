@@ -12,37 +12,59 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
     public async Task<IReadOnlyList<SalesforceException?>> WriteAsync(IReadOnlyList<SObjectChange> changes, CancellationToken cancellation)
     {
         var operation = changes[0].Operation;
-        if (operation is SObjectOperation.Insert or SObjectOperation.Upsert)
+        if (operation == SObjectOperation.Insert)
         {
-            var path = operation == SObjectOperation.Insert ? "composite/sobjects" : $"composite/sobjects/{type.Name}/{settings.ExternalId}";
-            return await SendAsync(
-                operation == SObjectOperation.Insert ? HttpMethod.Post : HttpMethod.Patch, path,
-                [.. changes.Select(change => Body(change, operation == SObjectOperation.Upsert ? settings.ExternalId : null, change.Id))],
-                cancellation);
+            var records = changes.Select(change => Body(change, idField: null, change.Id));
+            return await SendAsync(HttpMethod.Post, "composite/sobjects", [.. records], cancellation);
         }
 
-        var ids = settings.ExternalId is null
-            ? changes.ToDictionary(change => change.Id!, change => change.Id!)
-            : await FindIdsAsync(settings.ExternalId, changes, cancellation);
+        if (operation == SObjectOperation.Upsert)
+        {
+            var path = $"composite/sobjects/{type.Name}/{settings.ExternalId}";
+            var records = changes.Select(change => Body(change, settings.ExternalId, change.Id));
+            return await SendAsync(HttpMethod.Patch, path, [.. records], cancellation);
+        }
+
+        var ids = settings.ExternalId switch
+        {
+            null => changes.ToDictionary(change => change.Id!, change => change.Id!),
+            var externalId => await FindIdsAsync(externalId, changes, cancellation),
+        };
         var found = changes.Where(change => ids.ContainsKey(change.Id!)).ToList();
-        var errors = found.Count == 0 ? [] : operation == SObjectOperation.Update
-            ? await SendAsync(HttpMethod.Patch, "composite/sobjects", [.. found.Select(change => Body(change, "id", ids[change.Id!]))], cancellation)
-            : await SendAsync(
-                HttpMethod.Delete,
-                $"composite/sobjects?ids={string.Join(',', found.Select(change => Uri.EscapeDataString(ids[change.Id!])))}&allOrNone=false",
-                null,
-                cancellation);
-        var byChange = new Dictionary<SObjectChange, SalesforceException?>(
+        var errors = await UpdateOrDeleteAsync(operation, found, ids, cancellation);
+        var errorsByChange = new Dictionary<SObjectChange, SalesforceException?>(
             found.Zip(errors, KeyValuePair.Create), ReferenceEqualityComparer.Instance);
-        return
-        [
-            .. changes.Select(
-                change => byChange.TryGetValue(change, out var error)
-                    ? error
-                    : new SalesforceException(
-                        404, "INVALID_CROSS_REFERENCE_KEY", $"There is no {type.Name} whose {settings.ExternalId} is '{change.Id}'."))
-        ];
+        return [.. changes.Select(GetError)];
+
+        SalesforceException? GetError(SObjectChange change) =>
+            errorsByChange.TryGetValue(change, out var error) ? error : CreateNotFoundError(change);
     }
+
+    /// <param name="ids">Salesforce's own id for the id of each change.</param>
+    private async ValueTask<IReadOnlyList<SalesforceException?>> UpdateOrDeleteAsync(
+        SObjectOperation operation,
+        List<SObjectChange> changes,
+        Dictionary<string, string> ids,
+        CancellationToken cancellation)
+    {
+        if (changes.Count == 0)
+        {
+            return [];
+        }
+
+        if (operation == SObjectOperation.Update)
+        {
+            var records = changes.Select(change => Body(change, "id", ids[change.Id!]));
+            return await SendAsync(HttpMethod.Patch, "composite/sobjects", [.. records], cancellation);
+        }
+
+        var idList = string.Join(',', changes.Select(change => Uri.EscapeDataString(ids[change.Id!])));
+        var path = $"composite/sobjects?ids={idList}&allOrNone=false";
+        return await SendAsync(HttpMethod.Delete, path, records: null, cancellation);
+    }
+
+    private SalesforceException CreateNotFoundError(SObjectChange change) =>
+        new(404, "INVALID_CROSS_REFERENCE_KEY", $"There is no {type.Name} whose {settings.ExternalId} is '{change.Id}'.");
 
     private Dictionary<string, object?> Body(SObjectChange change, string? idField, string? id)
     {
@@ -63,8 +85,13 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
     private async Task<IReadOnlyList<SalesforceException?>> SendAsync(
         HttpMethod method, string path, IReadOnlyList<object>? records, CancellationToken cancellation)
     {
-        using var response = await client.CallAsync(
-            method, path, records is null ? null : new Dictionary<string, object> { ["allOrNone"] = false, ["records"] = records }, cancellation);
+        Dictionary<string, object>? body = null;
+        if (records is not null)
+        {
+            body = new() { ["allOrNone"] = false, ["records"] = records };
+        }
+
+        using var response = await client.CallAsync(method, path, body, cancellation);
         return [.. response.RootElement.EnumerateArray().Select(ErrorOf)];
     }
 
@@ -77,9 +104,12 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
 
         var error = result.GetProperty("errors")[0];
         var code = error.GetProperty("statusCode").GetString()!;
-        var fields = error.TryGetProperty("fields", out var names) && names.GetArrayLength() > 0
-            ? $" ({string.Join(", ", names.EnumerateArray())})"
-            : "";
+        var fields = "";
+        if (error.TryGetProperty("fields", out var names) && names.GetArrayLength() > 0)
+        {
+            fields = $" ({string.Join(", ", names.EnumerateArray())})";
+        }
+
         return new SalesforceException(200, code, $"Salesforce refuses the record: {code}: {error.GetProperty("message").GetString()}{fields}");
     }
 
@@ -88,20 +118,32 @@ internal sealed class SObjectWriter(SalesforceClient client, SObjectSinkSettings
         string externalId, IReadOnlyList<SObjectChange> changes, CancellationToken cancellation)
     {
         var isNumber = type.Find(externalId)?.Type is "double" or "int";
-        var wanted = changes.Select(
-            change => isNumber
-                ? NumberOf(change.Id!)
-                : $"'{change.Id!.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("'", "\\'", StringComparison.Ordinal)}'").Distinct();
-        using var response = await client.CallAsync(
-            HttpMethod.Get,
-            $"query/?q={Uri.EscapeDataString($"SELECT Id,{externalId} FROM {type.Name} WHERE {externalId} IN ({string.Join(',', wanted)})")}",
-            null,
-            cancellation);
+        var literals = changes.Select(change => isNumber ? NumberOf(change.Id!) : QuoteString(change.Id!)).Distinct();
+        var query = $"SELECT Id,{externalId} FROM {type.Name} WHERE {externalId} IN ({string.Join(',', literals)})";
+        var path = $"query/?q={Uri.EscapeDataString(query)}";
+        using var response = await client.CallAsync(HttpMethod.Get, path, null, cancellation);
         var byExternalId = response.RootElement.GetProperty("records").EnumerateArray()
             .ToLookup(
                 record => TextOf(record.GetProperty(externalId)), record => record.GetProperty("Id").GetString()!, StringComparer.OrdinalIgnoreCase);
-        return changes.Select(change => change.Id!).Distinct().Where(id => byExternalId.Contains(isNumber ? NumberOf(id) : id))
-            .ToDictionary(id => id, id => byExternalId[isNumber ? NumberOf(id) : id].First());
+        var salesforceIds = new Dictionary<string, string>();
+        foreach (var id in changes.Select(change => change.Id!).Distinct())
+        {
+            var normalized = isNumber ? NumberOf(id) : id;
+            if (byExternalId.Contains(normalized))
+            {
+                salesforceIds.Add(id, byExternalId[normalized].First());
+            }
+        }
+
+        return salesforceIds;
+    }
+
+    private static string QuoteString(string text)
+    {
+        var escaped = text
+            .Replace("\\", "\\\\", StringComparison.Ordinal)
+            .Replace("'", "\\'", StringComparison.Ordinal);
+        return $"'{escaped}'";
     }
 
     private static string TextOf(JsonElement value) => value.ValueKind == JsonValueKind.Number ? NumberOf(value.GetRawText()) : value.ToString();
