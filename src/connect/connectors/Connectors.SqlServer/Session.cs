@@ -62,8 +62,7 @@ internal sealed class Session(SqlConnection connection) : ISession
         await using var command = new SqlCommand(statement, connection);
         foreach (var (name, value) in parameters)
         {
-            command.Parameters.Add(
-                value is Lsn lsn ? new SqlParameter(name, SqlDbType.Binary, Lsn.Length) { Value = lsn.ToBytes() } : new SqlParameter(name, value));
+            command.Parameters.Add(CreateParameter(name, value));
         }
 
         await using var reader = await command.ExecuteReaderAsync(cancellation);
@@ -75,11 +74,7 @@ internal sealed class Session(SqlConnection connection) : ISession
                 var row = new string?[reader.FieldCount];
                 for (var i = 0; i < row.Length; i++)
                 {
-                    // A decimal of .NET has 28 digits, and the server's has 38.
-                    row[i] = TextOf(
-                        reader.GetProviderSpecificFieldType(i) == typeof(SqlDecimal) && reader.GetSqlDecimal(i) is { IsNull: false } number
-                            ? number
-                            : reader.GetValue(i));
+                    row[i] = TextOf(ReadValue(reader, i));
                 }
 
                 yield return row;
@@ -103,4 +98,22 @@ internal sealed class Session(SqlConnection connection) : ISession
     }
 
     public ValueTask DisposeAsync() => connection.DisposeAsync();
+
+    private static SqlParameter CreateParameter(string name, object value) => value switch
+    {
+        Lsn lsn => new SqlParameter(name, SqlDbType.Binary, Lsn.Length) { Value = lsn.ToBytes() },
+        _ => new SqlParameter(name, value),
+    };
+
+    private static object ReadValue(SqlDataReader reader, int ordinal)
+    {
+        // A decimal of .NET has 28 digits, and the server's has 38.
+        var isDecimal = reader.GetProviderSpecificFieldType(ordinal) == typeof(SqlDecimal);
+        if (isDecimal && reader.GetSqlDecimal(ordinal) is { IsNull: false } number)
+        {
+            return number;
+        }
+
+        return reader.GetValue(ordinal);
+    }
 }

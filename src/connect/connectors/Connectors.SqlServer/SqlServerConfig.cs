@@ -59,16 +59,10 @@ internal static class SqlServerConfig
         {
             Group = ChangeConfig.Connection
         },
-        .. DriverPrefixes.SelectMany(prefix => DriverKeys.Select(key => key with
-        {
-            Name = prefix + key.Name,
-            Group = ChangeConfig.Connection,
-            IsVisible = config => prefix == DriverPrefixes[0] || config.Find(prefix + key.Name) is not null,
-        })),
+        .. DriverPrefixes.SelectMany(prefix => DriverKeys.Select(key => AddDriverPrefix(key, prefix))),
         ChangeConfig.List(SchemaInclude, "Regular expressions for the schemas to read. Left out, all are."),
         ChangeConfig.List(SchemaExclude, "Regular expressions for the schemas to leave out."),
-        .. ChangeConfig.TableKeys("SCHEMA.TABLE")
-            .Select(key => key.Name == ChangeConfig.Snapshot ? key with { AllowedValues = SnapshotModes } : key),
+        .. ChangeConfig.TableKeys("SCHEMA.TABLE").Select(RestrictSnapshotModes),
         new(Isolation, ConfigType.String, "How a snapshot reads a table. With repeatable_read, writers wait until the table has been read.")
         {
             Default = "repeatable_read", Group = ChangeConfig.Tables, AllowedValues = ["repeatable_read", "read_committed", "snapshot"]
@@ -90,16 +84,36 @@ internal static class SqlServerConfig
     public static IEnumerable<string> FindIgnored(ConfigValues config) =>
     [
         .. ChangeConfig.FindSet(config, Ignored),
-        .. config.Settings.Keys.Where(
-            name => name.StartsWith(DriverPrefixes[0], StringComparison.Ordinal) && !DriverKeys.Any(key => DriverPrefixes[0] + key.Name == name)),
+        .. config.Settings.Keys.Where(IsUnknownDriverKey),
     ];
 
     public static IEnumerable<ConfigProblem> FindProblems(ConfigValues config)
     {
         var problems = ChangeConfig.FindProblems(config, SchemaInclude, SchemaExclude).Concat(ChangeConfig.Reject(config, Missing));
         var databases = config.GetList(Databases);
-        return databases.Count > 0 && !databases.Contains("") && databases.Distinct(StringComparer.OrdinalIgnoreCase).Count() == databases.Count
-            ? problems
-            : problems.Append(new ConfigProblem(Databases, $"{Databases} must name at least one database, and each only once."));
+        var hasDuplicates = databases.Distinct(StringComparer.OrdinalIgnoreCase).Count() != databases.Count;
+        if (databases.Count == 0 || databases.Contains("") || hasDuplicates)
+        {
+            return problems.Append(
+                new ConfigProblem(Databases, $"{Databases} must name at least one database, and each only once."));
+        }
+
+        return problems;
+    }
+
+    private static ConfigKey AddDriverPrefix(ConfigKey key, string prefix) => key with
+    {
+        Name = prefix + key.Name,
+        Group = ChangeConfig.Connection,
+        IsVisible = config => prefix == DriverPrefixes[0] || config.Find(prefix + key.Name) is not null,
+    };
+
+    private static ConfigKey RestrictSnapshotModes(ConfigKey key) =>
+        key.Name == ChangeConfig.Snapshot ? key with { AllowedValues = SnapshotModes } : key;
+
+    private static bool IsUnknownDriverKey(string name)
+    {
+        var prefix = DriverPrefixes[0];
+        return name.StartsWith(prefix, StringComparison.Ordinal) && !DriverKeys.Any(key => prefix + key.Name == name);
     }
 }

@@ -51,9 +51,13 @@ public sealed class SqlServerConnector : ChangeConnector
         public override Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
         {
             var settings = new SqlServerSettings(config);
-            return StartAsync(
-                context, settings, offset => new ChangeSource(open, settings, context, Progress, offset is null ? null : Position.Read(offset)),
-                cancellation);
+            return StartAsync(context, settings, CreateSource, cancellation);
+
+            ChangeSource CreateSource(IReadOnlyDictionary<string, object?>? offset)
+            {
+                var position = offset is null ? null : Position.Read(offset);
+                return new ChangeSource(open, settings, context, Progress, position);
+            }
         }
     }
 }

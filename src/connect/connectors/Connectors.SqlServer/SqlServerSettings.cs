@@ -12,21 +12,18 @@ internal sealed class SqlServerSettings : ChangeSettings
         Isolation = config.GetString(SqlServerConfig.Isolation).ToUpperInvariant().Replace('_', ' ');
         PollInterval = config.GetMs(SqlServerConfig.PollIntervalMs);
         Unavailable = config.GetString(SqlServerConfig.Unavailable);
-        var host = config.GetString(ChangeConfig.Host);
+        var isReadOnly = HasDriverSetting(SqlServerConfig.Intent, "ReadOnly");
         Connection = new SqlConnectionStringBuilder
         {
-            // The driver would ignore the instance beside a port.
-            DataSource = config.Find(SqlServerConfig.Instance) is { Length: > 0 } instance && !config.Settings.ContainsKey(ChangeConfig.Port)
-                ? $"tcp:{host}\\{instance}"
-                : $"tcp:{host},{config.GetInt(ChangeConfig.Port)}",
+            DataSource = BuildDataSource(config),
             InitialCatalog = NamedDatabase,
             UserID = config.GetString(ChangeConfig.User),
             Password = config.Find(ChangeConfig.Secret) ?? "",
             Encrypt = SqlConnectionEncryptOption.Parse(SqlServerConfig.FindForDriver(config, SqlServerConfig.Encrypt) ?? "true"),
-            TrustServerCertificate = Has(SqlServerConfig.Trust, "true"),
+            TrustServerCertificate = HasDriverSetting(SqlServerConfig.Trust, "true"),
             HostNameInCertificate = SqlServerConfig.FindForDriver(config, SqlServerConfig.CertificateHost) ?? "",
-            ApplicationIntent = Has(SqlServerConfig.Intent, "ReadOnly") ? ApplicationIntent.ReadOnly : ApplicationIntent.ReadWrite,
-            MultiSubnetFailover = Has(SqlServerConfig.Subnets, "true"),
+            ApplicationIntent = isReadOnly ? ApplicationIntent.ReadOnly : ApplicationIntent.ReadWrite,
+            MultiSubnetFailover = HasDriverSetting(SqlServerConfig.Subnets, "true"),
             ApplicationName = "Milena",
             Pooling = false,
             CommandTimeout = 0,
@@ -34,7 +31,7 @@ internal sealed class SqlServerSettings : ChangeSettings
             ConnectRetryCount = 0,
         };
 
-        bool Has(string name, string value) => value.Equals(SqlServerConfig.FindForDriver(config, name), StringComparison.OrdinalIgnoreCase);
+        bool HasDriverSetting(string name, string value) => value.Equals(SqlServerConfig.FindForDriver(config, name), StringComparison.OrdinalIgnoreCase);
     }
 
     public SqlConnectionStringBuilder Connection { get; }
@@ -45,4 +42,17 @@ internal sealed class SqlServerSettings : ChangeSettings
     public TimeSpan PollInterval { get; }
 
     public string Unavailable { get; }
+
+    private static string BuildDataSource(ConfigValues config)
+    {
+        // The driver would ignore the instance beside a port.
+        var host = config.GetString(ChangeConfig.Host);
+        var hasPort = config.Settings.ContainsKey(ChangeConfig.Port);
+        if (config.Find(SqlServerConfig.Instance) is { Length: > 0 } instance && !hasPort)
+        {
+            return $"tcp:{host}\\{instance}";
+        }
+
+        return $"tcp:{host},{config.GetInt(ChangeConfig.Port)}";
+    }
 }

@@ -25,13 +25,21 @@ internal sealed class ChangeSource(
 
     public bool IsWithinChange => _stream is { IsWithinChange: true };
 
-    private MissedChanges Missed => new(settings, context, forget: () => (_position, _stream) = (null, null));
+    private MissedChanges Missed => new(settings, context, forget: ForgetPosition);
 
     public IAsyncEnumerable<SourceRecord> ReadAsync(CancellationToken cancellation) =>
         Missed.WatchAsync(ReadOnAsync(cancellation), findReason: null, cancellation);
 
-    public IReadOnlyDictionary<string, object?>? FindRest() =>
-        _stream?.Rest is { } rest && !ReferenceEquals(rest, _rest) ? (_rest = rest).ToOffset() : null;
+    public IReadOnlyDictionary<string, object?>? FindRest()
+    {
+        if (_stream?.Rest is not { } idlePosition || ReferenceEquals(idlePosition, _rest))
+        {
+            return null;
+        }
+
+        _rest = idlePosition;
+        return idlePosition.ToOffset();
+    }
 
     public async Task RunAsync(string statement, CancellationToken cancellation)
     {
@@ -45,9 +53,12 @@ internal sealed class ChangeSource(
     public ConnectException Explain(Exception error)
     {
         var message = $"SQL Server at {settings.Connection.DataSource}/{settings.NamedDatabase}: {error.Message}";
-        return SqlServerErrors.IsTransient(error) || error is SqlException { Number: SqlServerErrors.InvalidObjectName }
-            ? new RetriableException(message, error)
-            : new ConnectException(message, error);
+        if (SqlServerErrors.IsTransient(error) || error is SqlException { Number: SqlServerErrors.InvalidObjectName })
+        {
+            return new RetriableException(message, error);
+        }
+
+        return new ConnectException(message, error);
     }
 
     /// <summary>The connection ends with the sequence of <see cref="ReadAsync"/>.</summary>
@@ -56,6 +67,23 @@ internal sealed class ChangeSource(
         _position = _stream?.Position ?? _position;
         _stream = null;
         return ValueTask.CompletedTask;
+    }
+
+    private void ForgetPosition()
+    {
+        _position = null;
+        _stream = null;
+    }
+
+    private bool NeedsSnapshot()
+    {
+        var isBeginning = _position is null or { IsInSnapshot: true };
+        return settings.Snapshot switch
+        {
+            "no_data" or "schema_only" => false,
+            "always" => isBeginning || !_hasSnapshot,
+            _ => isBeginning,
+        };
     }
 
     private async IAsyncEnumerable<SourceRecord> ReadOnAsync([EnumeratorCancellation] CancellationToken cancellation)
@@ -67,8 +95,7 @@ internal sealed class ChangeSource(
         var captures = await catalog.ListAsync(cancellation);
         Report(captures);
         var next = new Position(end) { Tables = Coverage.TablesAt(captures, end) };
-        if (settings.Snapshot is not ("no_data" or "schema_only")
-            && (_position is null or { IsInSnapshot: true } || (settings.Snapshot == "always" && !_hasSnapshot)))
+        if (NeedsSnapshot())
         {
             // Replay the changes since an earlier position after the snapshot, so that rows deleted meanwhile are also deleted in the topics.
             if (_position is { } earlier)
@@ -85,8 +112,10 @@ internal sealed class ChangeSource(
 
             progress.Reset(ChunkSource.BegunOf(captures).Select(ChunkSource.ListedOf));
             // Store the position before the first row: after a crash, it tells from where the rows that have arrived must be followed.
-            yield return SourceRecord.OfOffset(_envelope.Partition, (_position = next with { IsInSnapshot = true }).ToOffset());
-            await foreach (var record in new Snapshot(session, catalog, settings, _envelope, context).ReadAsync(captures, next, cancellation))
+            _position = next with { IsInSnapshot = true };
+            yield return SourceRecord.OfOffset(_envelope.Partition, _position.ToOffset());
+            var snapshot = new Snapshot(session, catalog, settings, _envelope, context);
+            await foreach (var record in snapshot.ReadAsync(captures, next, cancellation))
             {
                 yield return record;
             }
@@ -119,15 +148,22 @@ internal sealed class ChangeSource(
         }
 
         _reported = captures;
-        var left = captures.Uncaptured;
         var tables = captures.Instances.Select(instance => instance.Table).Concat(captures.Uncaptured);
         var unused = settings.FindUnused([.. tables.Select(table => (table.Schema, table.Name))]);
-        context.ReportStatus("tables", unused.Count == 0 ? null : $"No table that the user may read matches {string.Join(", ", unused)}.");
-        context.ReportStatus(
-            "capture",
-            left.Count == 0
-                ? null
-                : $"These tables are not read, because sys.sp_cdc_enable_table was not run for them: {string.Join(", ", left.Take(MaxNamed))}"
-                    + (left.Count > MaxNamed ? $" and {left.Count - MaxNamed} more." : "."));
+        var warning = unused.Count == 0 ? null : $"No table that the user may read matches {string.Join(", ", unused)}.";
+        context.ReportStatus("tables", warning);
+        context.ReportStatus("capture", DescribeUncaptured(captures.Uncaptured));
+    }
+
+    private static string? DescribeUncaptured(IReadOnlyList<SourceTable> tables)
+    {
+        if (tables.Count == 0)
+        {
+            return null;
+        }
+
+        var names = string.Join(", ", tables.Take(MaxNamed));
+        var ending = tables.Count > MaxNamed ? $" and {tables.Count - MaxNamed} more." : ".";
+        return $"These tables are not read, because sys.sp_cdc_enable_table was not run for them: {names}{ending}";
     }
 }

@@ -7,10 +7,10 @@ namespace Milena.Connectors.SqlServer;
 /// It reads in rounds, each up to the last commit that the capture job has copied. The job writes all change tables in one transaction, so nothing
 /// appears below that commit later. A transaction that was read in part is read again from its start, and the known rows are dropped.
 /// </remarks>
-/// <param name="tell">Gets the tables at each round.</param>
+/// <param name="reportTables">Gets the tables at each round.</param>
 internal sealed class ChangeStream(
     ISession session, Catalog catalog, SqlServerSettings settings, Envelope envelope, IncrementalSnapshot incremental, Position from,
-    Action<Captures> tell)
+    Action<Captures> reportTables)
 {
     private volatile Position? _rest;
 
@@ -52,8 +52,10 @@ internal sealed class ChangeStream(
                 throw new MissedChangesException(gap);
             }
 
-            tell(captures);
-            (HasBegun, _rest, Position) = (true, null, Position with { Tables = Coverage.TablesAt(captures, Position.Next) });
+            reportTables(captures);
+            HasBegun = true;
+            _rest = null;
+            Position = Position with { Tables = Coverage.TablesAt(captures, Position.Next) };
             await foreach (var record in ReadRoundAsync(captures, end, zone, cancellation))
             {
                 yield return record;
@@ -62,71 +64,79 @@ internal sealed class ChangeStream(
     }
 
     /// <returns>Why the changes do not continue at a position; null if they do.</returns>
-    public static async Task<string?> FindGapAsync(Catalog catalog, Captures captures, Position position, CancellationToken cancellation) =>
-        await catalog.HasAsync(position.Commit, cancellation)
-            ? Coverage.FindGap(captures, position)
-            : $"the server does not know the commit {position.Commit}. Its changes were cleaned up, or the database was restored or replaced";
+    public static async Task<string?> FindGapAsync(Catalog catalog, Captures captures, Position position, CancellationToken cancellation)
+    {
+        if (!await catalog.HasAsync(position.Commit, cancellation))
+        {
+            return $"the server does not know the commit {position.Commit}. Its changes were cleaned up, or the database was restored or replaced";
+        }
+
+        return Coverage.FindGap(captures, position);
+    }
 
     /// <summary>Ends early if the change tables were cleaned up, altered or replaced meanwhile. The next round then checks for a gap.</summary>
     private async IAsyncEnumerable<SourceRecord> ReadRoundAsync(
         Captures captures, Lsn end, TimeSpan zone, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var waiting = new List<ChangeTableReader>();
+        var readersToAdvance = new List<ChangeTableReader>();
         foreach (var (instance, first, last) in Coverage.Divide(captures, Position.Next, end))
         {
             var shape = await catalog.DescribeChangesAsync(instance, cancellation);
-            waiting.Add(new ChangeTableReader(session, instance, shape, first, last, settings.BatchRows));
+            readersToAdvance.Add(new ChangeTableReader(session, instance, shape, first, last, settings.BatchRows));
         }
 
         var heads = new PriorityQueue<(ChangeTableReader Reader, Change Change), ChangePosition>(ChangePosition.Order);
-        OpenTransaction? open = null;
-        while (await AdvanceAsync())
+        OpenTransaction? transaction = null;
+        while (await TryAdvanceReadersAsync())
         {
             var hasChange = heads.TryDequeue(out var head, out var place);
-            if (open is not null && (!hasChange || place.Commit != open.Commit))
+            var continuesTransaction = hasChange && place.Commit == transaction?.Commit;
+            if (transaction is not null && !continuesTransaction)
             {
-                var after = new Position(open.Commit) { Tables = Position.Tables };
-                if (settings.HasTransactions && open.Records.End(after.ToOffset()) is { } mark)
+                var after = new Position(transaction.Commit) { Tables = Position.Tables };
+                if (settings.HasTransactions && transaction.Records.End(after.ToOffset()) is { } mark)
                 {
                     yield return mark;
                 }
 
                 Position = after;
-                open = null;
+                transaction = null;
             }
 
             if (!hasChange)
             {
-                _rest = Position = new Position(end) { Tables = Coverage.TablesAt(captures, end) };
+                Position = new Position(end) { Tables = Coverage.TablesAt(captures, end) };
+                _rest = Position;
                 yield break;
             }
 
-            open ??= new OpenTransaction(settings, envelope, head.Change, zone);
-            foreach (var record in Deliver(open, head.Change))
+            transaction ??= new OpenTransaction(settings, envelope, head.Change, zone);
+            foreach (var record in Deliver(transaction, head.Change))
             {
                 yield return record;
             }
 
-            waiting.Add(head.Reader);
+            readersToAdvance.Add(head.Reader);
         }
 
         // Takes the next change of each waiting reader. A page counts only if the catalog is the same after it was read.
-        async ValueTask<bool> AdvanceAsync()
+        async ValueTask<bool> TryAdvanceReadersAsync()
         {
-            if (waiting.FindAll(reader => reader.NeedsPage) is { Count: > 0 } hungry)
+            if (readersToAdvance.FindAll(reader => reader.NeedsPage) is { Count: > 0 } needingPage)
             {
-                foreach (var reader in hungry)
+                foreach (var reader in needingPage)
                 {
                     await reader.FetchAsync(cancellation);
                 }
 
-                if (!(await catalog.ListAsync(cancellation)).Instances.SequenceEqual(captures.Instances))
+                var current = await catalog.ListAsync(cancellation);
+                if (!current.Instances.SequenceEqual(captures.Instances))
                 {
                     return false;
                 }
             }
 
-            foreach (var reader in waiting)
+            foreach (var reader in readersToAdvance)
             {
                 if (reader.Take() is { } change)
                 {
@@ -134,16 +144,16 @@ internal sealed class ChangeStream(
                 }
             }
 
-            waiting.Clear();
+            readersToAdvance.Clear();
             return true;
         }
     }
 
     /// <summary>Only the last record of a change carries the new offset, so a restart never skips the rest of a change.</summary>
-    private IEnumerable<SourceRecord> Deliver(OpenTransaction open, Change change)
+    private IEnumerable<SourceRecord> Deliver(OpenTransaction transaction, Change change)
     {
         // The records of a repeated row are made and dropped, so that the later ones have their right places in the transaction.
-        var records = open.Add(change, Position.ToOffset());
+        var records = transaction.Add(change, Position.ToOffset());
         if (Position.Within is { } known && ChangePosition.Order.Compare(change.Place, known) <= 0)
         {
             yield break;
@@ -152,10 +162,12 @@ internal sealed class ChangeStream(
         if (records.Count > 0)
         {
             var isDelete = change.Place.Operation == ChangePosition.Delete;
-            incremental.Apply(change.Table, isDelete ? change.Values : change.Old, isDelete ? null : change.Values);
+            var before = isDelete ? change.Values : change.Old;
+            var after = isDelete ? null : change.Values;
+            incremental.Apply(change.Table, before, after);
         }
 
-        var next = new Position(open.Commit) { Within = change.Place, Serial = open.Serial, Tables = Position.Tables };
+        var next = new Position(transaction.Commit) { Within = change.Place, Serial = transaction.Serial, Tables = Position.Tables };
         for (var i = 0; i < records.Count; i++)
         {
             IsWithinChange = i < records.Count - 1;

@@ -13,6 +13,7 @@ internal sealed class ChangeTableReader(ISession session, CaptureInstance instan
 {
     /// <summary>The four columns of <see cref="ChangePosition"/>, and the time. The values follow, and then a flag for each large column.</summary>
     private const int Head = 5;
+    private const int TimeColumn = 4;
 
     private readonly Queue<string?[]> _rows = [];
     private ChangePosition _fetched = ChangePosition.StartOf(first);
@@ -34,7 +35,7 @@ internal sealed class ChangeTableReader(ISession session, CaptureInstance instan
         {
             _rows.Enqueue(row);
             _fetched = PlaceOf(row);
-            count = count + 1;
+            count++;
         }
 
         _isAtEnd = count < limit;
@@ -51,30 +52,73 @@ internal sealed class ChangeTableReader(ISession session, CaptureInstance instan
         var place = PlaceOf(row);
         var values = ValuesOf(row);
         string?[]? old = null;
-        if (place.Operation == ChangePosition.BeforeUpdate && _rows.TryDequeue(out var after)
-            && PlaceOf(after) is { Operation: ChangePosition.AfterUpdate } end
-            && end.Commit == place.Commit)
+        switch (place.Operation)
         {
-            place = end;
-            old = values;
-            values = ValuesOf(after);
-            var flag = Head + values.Length;
-            foreach (var (index, column) in shape.Columns.Index().Where(entry => entry.Item.IsLarge))
-            {
-                old[index] = after[flag++] == "0" ? values[index] : column.Type.IsWithoutPast ? CapturedTable.Unavailable : old[index];
-            }
-        }
-        else if (place.Operation == ChangePosition.Delete)
-        {
-            values = [.. values.Zip(shape.Columns, (value, column) => column.Type.IsWithoutPast ? CapturedTable.Unavailable : value)];
-        }
-        else if (place.Operation != ChangePosition.Insert)
-        {
-            throw new MissedChangesException($"cdc.{instance.ChangeTable} has only one row of an update in the transaction {place.Commit}");
+            case ChangePosition.Insert:
+                break;
+            case ChangePosition.Delete:
+                MarkUnavailableValues(values);
+                break;
+            case ChangePosition.BeforeUpdate:
+                (var afterRow, place) = TakeAfterImage(place.Commit);
+                old = values;
+                values = ValuesOf(afterRow);
+                RestoreOldLargeValues(old, values, afterRow);
+                break;
+            default:
+                throw CreateIncompleteUpdateError(place.Commit);
         }
 
-        return new Change(place, row[4] is { } time ? TimeText.Read(time) : default(WideTime?), shape.For(values, old), values, old);
+        var committed = row[TimeColumn] is { } time ? TimeText.Read(time) : default(WideTime?);
+        return new Change(place, committed, shape.For(values, old), values, old);
     }
+
+    private (string?[] Row, ChangePosition Position) TakeAfterImage(Lsn commit)
+    {
+        if (_rows.TryDequeue(out var row))
+        {
+            var position = PlaceOf(row);
+            if (position.Operation == ChangePosition.AfterUpdate && position.Commit == commit)
+            {
+                return (row, position);
+            }
+        }
+
+        throw CreateIncompleteUpdateError(commit);
+    }
+
+    /// <summary>The server leaves out the old value of a large column that an update has not changed.</summary>
+    private void RestoreOldLargeValues(string?[] old, string?[] values, string?[] afterRow)
+    {
+        var flagIndex = Head + values.Length;
+        foreach (var (index, column) in shape.Columns.Index().Where(entry => entry.Item.IsLarge))
+        {
+            var isUnchanged = afterRow[flagIndex] == "0";
+            flagIndex++;
+            if (isUnchanged)
+            {
+                old[index] = values[index];
+            }
+            else if (column.Type.IsWithoutPast)
+            {
+                old[index] = CapturedTable.Unavailable;
+            }
+        }
+    }
+
+    private void MarkUnavailableValues(string?[] deleted)
+    {
+        for (var i = 0; i < deleted.Length; i++)
+        {
+            if (shape.Columns[i].Type.IsWithoutPast)
+            {
+                deleted[i] = CapturedTable.Unavailable;
+            }
+        }
+    }
+
+    private MissedChangesException CreateIncompleteUpdateError(Lsn commit) =>
+        new($"cdc.{instance.ChangeTable} has only one row of an update in the transaction {commit}");
 
     private string?[] ValuesOf(string?[] row) => row[Head..(Head + shape.Columns.Count)];
 

@@ -99,7 +99,9 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
     {
         var session = await OpenAsync(cancellation);
         var catalog = new Catalog(session, settings);
-        var instance = BegunOf(await catalog.ListAsync(cancellation)).FirstOrDefault(found => ListedOf(found) == query.Table with { KeyOrder = null })
+        var captures = await catalog.ListAsync(cancellation);
+        var wanted = query.Table with { KeyOrder = null };
+        var instance = BegunOf(captures).FirstOrDefault(candidate => ListedOf(candidate) == wanted)
             ?? throw new SnapshotDelayedException("the table is not captured any more");
         var shape = await catalog.DescribeAsync(instance, isSnapshot: true, cancellation);
         if (KeyOrderOf(shape) != query.Table.KeyOrder)
@@ -123,22 +125,34 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
         }
 
         var names = key.Select(column => $"c.{Session.Quote(column.Name)}").ToList();
-        var conditions = new[] { Compare(query.After, ">", ">"), Compare(query.UpTo, "<", "<=") }.OfType<string>().DefaultIfEmpty("1 = 1").ToList();
+        string?[] bounds = [BuildKeyBound(query.After, ">", ">"), BuildKeyBound(query.UpTo, "<", "<=")];
+        var conditions = bounds.OfType<string>().DefaultIfEmpty("1 = 1");
         parameters.Add(("@rows", count));
         var order = string.Join(", ", names.Select(name => query.IsDescending ? $"{name} DESC" : name));
         return $" WHERE {string.Join(" AND ", conditions)} ORDER BY {order} OFFSET 0 ROWS FETCH NEXT @rows ROWS ONLY";
 
         // Transact-SQL cannot compare rows. This form begins with a range of the first column, which an index can seek.
-        string? Compare(string?[]? values, string strict, string last)
+        string? BuildKeyBound(string?[]? values, string strict, string last)
         {
-            string? condition = null;
-            for (var i = (values?.Length ?? 0) - 1; i >= 0; i--)
+            if (values is null)
             {
-                var value = ValueOf(key[i].Type, $"@key{parameters.Count}");
-                parameters.Add(($"@key{parameters.Count}", values![i]!));
-                condition = condition is null
-                    ? $"{names[i]} {last} {value}"
-                    : $"{names[i]} {strict}= {value} AND ({names[i]} {strict} {value} OR {condition})";
+                return null;
+            }
+
+            string? condition = null;
+            for (var i = values.Length - 1; i >= 0; i--)
+            {
+                var parameter = $"@key{parameters.Count}";
+                var value = ValueOf(key[i].Type, parameter);
+                parameters.Add((parameter, values[i]!));
+                if (condition is null)
+                {
+                    condition = $"{names[i]} {last} {value}";
+                }
+                else
+                {
+                    condition = $"{names[i]} {strict}= {value} AND ({names[i]} {strict} {value} OR {condition})";
+                }
             }
 
             return condition;
@@ -155,9 +169,15 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
         _ => null,
     };
 
-    private static string? KeyOrderOf(TableShape shape) => shape.Key.Count > 0 && shape.Key.All(column => ValueOf(column.Type, "") is not null)
-        ? string.Join(',', shape.Key.Select(column => $"{column.Name} {column.Type.Name} {column.Type.Scale}"))
-        : null;
+    private static string? KeyOrderOf(TableShape shape)
+    {
+        if (shape.Key.Count == 0 || shape.Key.Any(column => ValueOf(column.Type, "") is null))
+        {
+            return null;
+        }
+
+        return string.Join(',', shape.Key.Select(column => $"{column.Name} {column.Type.Name} {column.Type.Scale}"));
+    }
 
     private async ValueTask<bool> MoveAsync(IAsyncEnumerator<SnapshotRow> rows)
     {

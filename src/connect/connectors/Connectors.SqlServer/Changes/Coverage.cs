@@ -5,28 +5,31 @@ internal static class Coverage
 {
     /// <summary>The value of <see cref="Position.Tables"/> at a commit.</summary>
     public static string TablesAt(Captures captures, Lsn commit) =>
-        string.Join(',', captures.Instances.Where(instance => instance.Start <= commit).Select(instance => instance.Table.Id).Distinct());
+        string.Join(',', GetTableIdsCapturedAt(captures, commit).Distinct());
 
     /// <returns>A description of a gap between the position and a table's changes; null if no table has a gap.</returns>
     public static string? FindGap(Captures captures, Position position)
     {
         var followed = position.Tables.Split(',', StringSplitOptions.TrimEntries).ToHashSet();
-        var covered = captures.Instances.Where(instance => instance.Start <= position.Next).Select(instance => instance.Table.Id).ToHashSet();
+        var covered = GetTableIdsCapturedAt(captures, position.Next).ToHashSet();
         var lost = captures.Instances.Select(instance => instance.Table).Concat(captures.Uncaptured)
             .FirstOrDefault(table => followed.Contains($"{table.Id}") && !covered.Contains(table.Id));
-        return lost is null
-            ? null
-            : $"the changes of {lost} after {position.Commit} were cleaned up, or its capture was disabled. "
-                + $"To go on without them, remove {lost.Id} from the offset's {Position.TablesKey}, or use {ChangeConfig.TableExclude}";
+        if (lost is null)
+        {
+            return null;
+        }
+
+        return $"the changes of {lost} after {position.Commit} were cleaned up, or its capture was disabled. "
+            + $"To go on without them, remove {lost.Id} from the offset's {Position.TablesKey}, or use {ChangeConfig.TableExclude}";
     }
 
     /// <summary>The ranges of commits to read, both ends included. A newer change table takes over from its first commit on.</summary>
     public static IEnumerable<(CaptureInstance Instance, Lsn First, Lsn Last)> Divide(Captures captures, Lsn first, Lsn last)
     {
-        foreach (var ofTable in captures.Instances.Where(instance => instance.Start is not null).GroupBy(instance => instance.Table.Id))
+        foreach (var tableInstances in captures.Instances.Where(instance => instance.Start is not null).GroupBy(instance => instance.Table.Id))
         {
             var end = last.Value;
-            foreach (var instance in ofTable.Reverse())
+            foreach (var instance in tableInstances.Reverse())
             {
                 var start = UInt128.Max(first.Value, instance.Start!.Value.Value);
                 if (start <= end)
@@ -37,4 +40,7 @@ internal static class Coverage
             }
         }
     }
+
+    private static IEnumerable<int> GetTableIdsCapturedAt(Captures captures, Lsn commit) =>
+        captures.Instances.Where(instance => instance.Start <= commit).Select(instance => instance.Table.Id);
 }

@@ -29,7 +29,13 @@ internal sealed class OpenTransaction
     /// <returns>Nothing for an operation that is skipped.</returns>
     public IReadOnlyList<SourceRecord> Add(Change change, IReadOnlyDictionary<string, object?> offset)
     {
-        Serial = (change.Place.Sequence == _sequence ? Serial : 0) + (change.Old is null ? 1 : 2);
+        if (change.Place.Sequence != _sequence)
+        {
+            Serial = 0;
+        }
+
+        // An update has two rows in the change table.
+        Serial += change.Old is null ? 1 : 2;
         _sequence = change.Place.Sequence;
         var source = new Origin("false", _timeUs, Commit, _sequence, Serial).ToSource(_envelope, _settings, change.Table);
         return change.Place.Operation switch

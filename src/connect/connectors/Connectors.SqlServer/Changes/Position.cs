@@ -39,17 +39,14 @@ internal sealed record Position(Lsn Commit)
     {
         try
         {
-            var commit = Lsn.Parse(Text(CommitKey) ?? throw new ConnectException($"The offset needs {CommitKey}."));
+            var commit = Lsn.Parse(FindText(CommitKey) ?? throw new ConnectException($"The offset needs {CommitKey}."));
             return new Position(commit)
             {
-                // An offset of Debezium has no command. Its sequence does not tell which rows were read, so the transaction comes again.
-                Within = Text(ChangeKey) is not { } change || change == NoLsn ? null
-                    : Text(CommandKey) is null ? ChangePosition.StartOf(commit)
-                    : new ChangePosition(commit, Number(CommandKey), Lsn.Parse(change), Number(OperationKey)),
-                Serial = Number(SerialKey),
-                IsInSnapshot = Text(SnapshotKey)?.ToUpperInvariant() is "TRUE" or "INITIAL"
+                Within = FindLastRow(commit),
+                Serial = GetNumber(SerialKey),
+                IsInSnapshot = FindText(SnapshotKey)?.ToUpperInvariant() is "TRUE" or "INITIAL"
                     && offset.GetValueOrDefault("snapshot_completed") is not true,
-                Tables = Text(TablesKey) ?? "",
+                Tables = FindText(TablesKey) ?? "",
             };
         }
         catch (Exception e) when (e is FormatException or OverflowException)
@@ -57,9 +54,27 @@ internal sealed record Position(Lsn Commit)
             throw new ConnectException($"The offset is not valid: {e.Message}", e);
         }
 
-        string? Text(string key) => offset.GetValueOrDefault(key) is { } value ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
+        ChangePosition? FindLastRow(Lsn commit)
+        {
+            var change = FindText(ChangeKey);
+            if (change is null or NoLsn)
+            {
+                return null;
+            }
 
-        int Number(string key) => int.Parse(Text(key) ?? "0", CultureInfo.InvariantCulture);
+            // An offset of Debezium has no command. Its sequence does not tell which rows were read, so the transaction
+            // comes again.
+            if (FindText(CommandKey) is null)
+            {
+                return ChangePosition.StartOf(commit);
+            }
+
+            return new ChangePosition(commit, GetNumber(CommandKey), Lsn.Parse(change), GetNumber(OperationKey));
+        }
+
+        string? FindText(string key) => offset.GetValueOrDefault(key) is { } value ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
+
+        int GetNumber(string key) => int.Parse(FindText(key) ?? "0", CultureInfo.InvariantCulture);
     }
 
     public IReadOnlyDictionary<string, object?> ToOffset()
@@ -73,7 +88,8 @@ internal sealed record Position(Lsn Commit)
         };
         if (Within is { } row)
         {
-            (offset[CommandKey], offset[OperationKey]) = ((long)row.Command, (long)row.Operation);
+            offset[CommandKey] = (long)row.Command;
+            offset[OperationKey] = (long)row.Operation;
         }
 
         if (IsInSnapshot)

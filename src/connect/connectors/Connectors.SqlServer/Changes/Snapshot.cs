@@ -5,7 +5,7 @@ namespace Milena.Connectors.SqlServer;
 /// <summary>Reads the existing rows, table by table.</summary>
 /// <remarks>
 /// The capture job runs behind the writers, so no lock would tie the rows to one commit. The position is taken before the first row instead: a
-/// change may be both in the rows and among the changes that follow, and none is in neither.
+/// change may be both in the rows and among the changes that follow, but no change is lost.
 /// </remarks>
 internal sealed class Snapshot(ISession session, Catalog catalog, SqlServerSettings settings, Envelope envelope, ISourceTaskContext context)
 {
@@ -14,12 +14,14 @@ internal sealed class Snapshot(ISession session, Catalog catalog, SqlServerSetti
     /// <param name="next">Where the changes continue.</param>
     public async IAsyncEnumerable<SourceRecord> ReadAsync(Captures captures, Position next, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var within = (next with { IsInSnapshot = true }).ToOffset();
+        var snapshotOffset = (next with { IsInSnapshot = true }).ToOffset();
         await foreach (var row in SnapshotRow.MarkAsync(ReadRowsAsync(captures, cancellation), cancellation))
         {
-            yield return envelope.Change(
-                row.Table, "r", row.Table.KeyOf(row.Values), null, row.Table.RowOf(row.Values),
-                new Origin(row.Mark, Envelope.NowUs, next.Commit).ToSource(envelope, settings, row.Table), row.IsLast ? next.ToOffset() : within);
+            var key = row.Table.KeyOf(row.Values);
+            var after = row.Table.RowOf(row.Values);
+            var source = new Origin(row.Mark, Envelope.NowUs, next.Commit).ToSource(envelope, settings, row.Table);
+            var offset = row.IsLast ? next.ToOffset() : snapshotOffset;
+            yield return envelope.Change(row.Table, "r", key, null, after, source, offset);
         }
 
         context.ReportStatus(Subject, null);

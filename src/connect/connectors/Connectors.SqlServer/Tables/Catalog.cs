@@ -68,12 +68,22 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
     }
 
     /// <returns>The last commit that the capture job has copied, and how far the server's clock is ahead of UTC.</returns>
-    public async Task<(Lsn Commit, TimeSpan Zone)> FindEndAsync(CancellationToken cancellation) =>
-        await QueryAsync("SELECT sys.fn_cdc_get_max_lsn(), DATEPART(TZOFFSET, SYSDATETIMEOFFSET())", [], cancellation) is [[{ } end, var minutes]]
-        && Lsn.Parse(end) is var commit && commit != default
-            ? (commit, TimeSpan.FromMinutes(Number(minutes)))
-            : throw new RetriableException(
-                $"The capture job of {settings.NamedDatabase} has not run yet. It needs SQL Server Agent, and sys.sp_cdc_enable_table for a table.");
+    public async Task<(Lsn Commit, TimeSpan Zone)> FindEndAsync(CancellationToken cancellation)
+    {
+        const string Query = "SELECT sys.fn_cdc_get_max_lsn(), DATEPART(TZOFFSET, SYSDATETIMEOFFSET())";
+        var rows = await QueryAsync(Query, [], cancellation);
+        if (rows is [[{ } maxLsn, var zoneMinutes]])
+        {
+            var commit = Lsn.Parse(maxLsn);
+            if (commit != default)
+            {
+                return (commit, TimeSpan.FromMinutes(Number(zoneMinutes)));
+            }
+        }
+
+        throw new RetriableException(
+            $"The capture job of {settings.NamedDatabase} has not run yet. It needs SQL Server Agent, and sys.sp_cdc_enable_table for a table.");
+    }
 
     /// <summary>Whether the server still lists a commit. The cleanup job removes it with its changes.</summary>
     public async Task<bool> HasAsync(Lsn commit, CancellationToken cancellation) =>
@@ -83,17 +93,20 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
     {
         var instances = new List<CaptureInstance>();
         var uncaptured = new List<SourceTable>();
-        foreach (var row in (await QueryAsync(TablesSql, [], cancellation)).Where(row => settings.HasTable(row[1]!, row[2]!)))
+        var rows = await QueryAsync(TablesSql, [], cancellation);
+        foreach (var row in rows.Where(row => settings.HasTable(row[1]!, row[2]!)))
         {
-            var table = new SourceTable(Number(row[0]), row[1]!, row[2]!);
-            if (row[3] is null)
+            var table = new SourceTable(Id: Number(row[0]), Schema: row[1]!, Name: row[2]!);
+            if (row[3] is not { } changeTableId)
             {
                 uncaptured.Add(table);
                 continue;
             }
 
             var name = row[4] ?? throw new ConnectException($"The user may not read the change table of {table}. It needs SELECT on the schema cdc.");
-            instances.Add(new CaptureInstance(table, Number(row[3]), name, row[5] is { } start ? Lsn.Parse(start) : null, $"{row[6]} {row[7]}"));
+            var id = Number(changeTableId);
+            Lsn? start = row[5] is { } startText ? Lsn.Parse(startText) : null;
+            instances.Add(new CaptureInstance(table, id, name, start, Version: $"{row[6]} {row[7]}"));
         }
 
         return new Captures(instances, uncaptured);
@@ -103,7 +116,8 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
     {
         if (!_shapes.TryGetValue(instance.Id, out var known) || known.Instance != instance)
         {
-            known = _shapes[instance.Id] = (instance, await DescribeAsync(instance, isSnapshot: false, cancellation));
+            known = (instance, await DescribeAsync(instance, isSnapshot: false, cancellation));
+            _shapes[instance.Id] = known;
         }
 
         return known.Shape;
@@ -120,7 +134,7 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
             throw new RetriableException($"The columns of cdc.{instance.ChangeTable} are not in the catalog. It may just have been dropped.");
         }
 
-        var columns = rows.Where(row => keys.Contains(row[0]!) || settings.HasColumn(table.Schema, table.Name, row[0]!)).Select(ColumnOf).ToList();
+        var columns = rows.Where(row => keys.Contains(row[0]!) || settings.HasColumn(table.Schema, table.Name, row[0]!)).Select(ParseColumn).ToList();
         if (keys.Find(key => !columns.Exists(column => column.Name == key)) is { } missing)
         {
             throw new ConnectException($"The column {missing} of the primary key of {table} is computed, or not captured.");
@@ -128,13 +142,21 @@ internal sealed class Catalog(ISession session, SqlServerSettings settings)
 
         return new TableShape(settings, table, columns, keys);
 
-        Column ColumnOf(string?[] row)
+        Column ParseColumn(string?[] row)
         {
-            var isDropped = row[9] is null;
-            var at = isSnapshot && !isDropped ? 6 : 3;
-            var type = new ServerType(row[at] ?? "", Number(row[at + 1]), Number(row[at + 2]));
-            var isLarge = row[2] == "-1" || type.IsWithoutPast;
-            return new Column(row[0]!, Number(row[1]), type, IsOptional: row[9] != "0", isLarge, ColumnTypes.DefaultOf(row[10], type))
+            const int ChangeTableTypeIndex = 3;
+            const int SourceTableTypeIndex = 6;
+
+            var maxLength = row[2];
+            var nullability = row[9];
+            var isDropped = nullability is null;
+            var typeIndex = isSnapshot && !isDropped ? SourceTableTypeIndex : ChangeTableTypeIndex;
+            var type = new ServerType(
+                Name: row[typeIndex] ?? "", Precision: Number(row[typeIndex + 1]), Scale: Number(row[typeIndex + 2]));
+            var isLarge = maxLength == "-1" || type.IsWithoutPast;
+            var defaultValue = ColumnTypes.DefaultOf(row[10], type);
+            return new Column(
+                Name: row[0]!, Ordinal: Number(row[1]), type, IsOptional: nullability != "0", isLarge, defaultValue)
             {
                 IsDropped = isSnapshot && isDropped
             };

@@ -27,10 +27,16 @@ internal sealed partial class ColumnTypes(SqlServerSettings settings) : CommonTy
 
     /// <param name="definition">As the catalog has it: <c>((0))</c>, <c>(N'new')</c>.</param>
     /// <returns>The default in the form of a value; null if it is no number and no text.</returns>
-    public static string? DefaultOf(string? definition, ServerType type) =>
-        !type.Name.EndsWith("binary", StringComparison.Ordinal) && Constant().Match(definition ?? "") is { Success: true } match
-            ? match.Groups["value"].Value.Replace("''", "'", StringComparison.Ordinal)
-            : null;
+    public static string? DefaultOf(string? definition, ServerType type)
+    {
+        if (type.Name.EndsWith("binary", StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        var match = Constant().Match(definition ?? "");
+        return match.Success ? match.Groups["value"].Value.Replace("''", "'", StringComparison.Ordinal) : null;
+    }
 
     private ColumnType? Find(ServerType type) => type.Name switch
     {

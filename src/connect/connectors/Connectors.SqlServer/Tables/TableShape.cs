@@ -22,13 +22,21 @@ internal sealed class TableShape
         Columns = columns;
         _types = new ColumnTypes(settings);
         Key = [.. keys.Select(key => columns.Single(column => column.Name == key))];
-        var captured =
-            columns.Select((column, at) => new CapturedColumn(column.Name, at, _types.Of(column.Type), column.IsOptional, column.Default)).ToList();
-        _table = Capture(captured);
-        _withNulls = new(() => Capture(captured.Select(column => keys.Contains(column.Name) ? column : column with { IsOptional = true })));
+        var captured = columns.Select(ToCapturedColumn).ToList();
+        _table = CreateTable(captured);
+        _withNulls = new(() => CreateTable(captured.Select(MakeOptionalUnlessKey)));
 
-        CapturedTable Capture(IEnumerable<CapturedColumn> fields) => new(
-            settings, Origin.SourceSchema, table.Schema, table.Name, fields, [.. keys.Select(key => captured.Single(column => column.Name == key))]);
+        CapturedColumn ToCapturedColumn(Column column, int index) =>
+            new(column.Name, index, _types.Of(column.Type), column.IsOptional, column.Default);
+
+        CapturedColumn MakeOptionalUnlessKey(CapturedColumn column) =>
+            keys.Contains(column.Name) ? column : column with { IsOptional = true };
+
+        CapturedTable CreateTable(IEnumerable<CapturedColumn> fields)
+        {
+            var keyColumns = keys.Select(key => captured.Single(column => column.Name == key));
+            return new CapturedTable(settings, Origin.SourceSchema, table.Schema, table.Name, fields, [.. keyColumns]);
+        }
     }
 
     public IReadOnlyList<Column> Columns { get; }
@@ -49,7 +57,13 @@ internal sealed class TableShape
     {
         for (var i = 0; i < Columns.Count; i++)
         {
-            if (!Columns[i].IsOptional && (row[i] is null || (old is not null && old[i] is null)))
+            if (Columns[i].IsOptional)
+            {
+                continue;
+            }
+
+            var wasNull = old is not null && old[i] is null;
+            if (row[i] is null || wasNull)
             {
                 return _withNulls.Value;
             }

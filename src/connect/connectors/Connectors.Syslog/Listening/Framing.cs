@@ -32,22 +32,22 @@ internal static class Framing
                 return false;
             }
 
-            var whole = Math.Min(length, MaxBytes);
-            if (buffer.Length < prefix + whole && !isEnd)
+            var messageLength = Math.Min(length, MaxBytes);
+            if (buffer.Length < prefix + messageLength && !isEnd)
             {
                 return false;
             }
 
-            message = buffer.Slice(prefix, Math.Min(whole, buffer.Length - prefix));
+            message = buffer.Slice(prefix, Math.Min(messageLength, buffer.Length - prefix));
             buffer = buffer.Slice(message.End);
             return true;
         }
 
         var end = buffer.PositionOf((byte)'\n') ?? buffer.PositionOf((byte)0);
-        if (end is { } at && buffer.Slice(0, at).Length <= MaxBytes)
+        if (end is { } terminator && buffer.Slice(0, terminator).Length <= MaxBytes)
         {
-            message = buffer.Slice(0, at);
-            buffer = buffer.Slice(buffer.GetPosition(1, at));
+            message = buffer.Slice(0, terminator);
+            buffer = buffer.Slice(buffer.GetPosition(1, terminator));
             return true;
         }
 
@@ -98,6 +98,7 @@ internal static class Framing
             return digits > 0 && start[digits] == ' ' && start[digits + 1] == '<';
         }
 
-        return !isEnd && start.Length <= MaxPrefixLength && (digits == start.Length || start[digits] == ' ');
+        var couldBecomePrefix = digits == start.Length || start[digits] == ' ';
+        return !isEnd && start.Length <= MaxPrefixLength && couldBecomePrefix;
     }
 }
