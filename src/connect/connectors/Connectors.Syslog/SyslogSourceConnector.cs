@@ -39,7 +39,7 @@ public sealed class SyslogSourceConnector : SourceConnector
         new(Address, ConfigType.String, "The address of this machine to listen on: 0.0.0.0 for all of them.")
         {
             Default = "127.0.0.1", Group = "Listener",
-            FindProblem = value => IPAddress.TryParse((string)value, out _) ? null : "An IP address is needed"
+            FindProblem = FindAddressProblem
         },
         new(Topic, ConfigType.String, "The topic that the messages go to.")
         {
@@ -52,8 +52,7 @@ public sealed class SyslogSourceConnector : SourceConnector
         new(Zone, ConfigType.String, "The time zone of messages that name none, such as Europe/Oslo. Left out, that of this machine.")
         {
             Group = "Messages",
-            FindProblem = value =>
-                TimeZoneInfo.TryFindSystemTimeZoneById(ZoneIds.ToSystemId((string)value), out _) ? null : "There is no such time zone"
+            FindProblem = FindZoneProblem
         },
         new(Chain, ConfigType.String, "For TCPSSL: a PEM file with the certificate and those that it is signed with.")
         {
@@ -73,7 +72,8 @@ public sealed class SyslogSourceConnector : SourceConnector
     public override Task StartAsync(IConnectorContext context, ConfigValues config, CancellationToken cancellation)
     {
         _settings = config.Settings;
-        context.ReportStatus("names", config.GetBoolean(Names) ? $"{Names} is not supported: remoteAddress has the address of the sender." : null);
+        const string Warning = $"{Names} is not supported: remoteAddress has the address of the sender.";
+        context.ReportStatus("names", config.GetBoolean(Names) ? Warning : null);
         return Task.CompletedTask;
     }
 
@@ -95,8 +95,15 @@ public sealed class SyslogSourceConnector : SourceConnector
         }
     }
 
-    internal static string TopicOf(ConfigValues config) =>
-        config.Settings.GetValueOrDefault(Topic) is null && config.Find(OldTopic) is { } old ? old : config.GetString(Topic);
+    internal static string TopicOf(ConfigValues config)
+    {
+        if (config.Settings.GetValueOrDefault(Topic) is null && config.Find(OldTopic) is { } oldTopic)
+        {
+            return oldTopic;
+        }
+
+        return config.GetString(Topic);
+    }
 
     /// <returns>Null for plain text.</returns>
     /// <exception cref="ConfigException">A file cannot be read.</exception>
@@ -118,21 +125,39 @@ public sealed class SyslogSourceConnector : SourceConnector
         {
             var chainPem = TextFile.ReadPem(chain);
             var keyPem = TextFile.ReadPem(key);
-            using var own = config.Find(KeySecret) is { } password && !string.IsNullOrWhiteSpace(password)
-                ? X509Certificate2.CreateFromEncryptedPem(chainPem, keyPem, password)
-                : X509Certificate2.CreateFromPem(chainPem, keyPem);
-            X509Certificate2Collection others = [];
-            others.ImportFromPem(chainPem);
+            using var fromPem = LoadPemCertificate(chainPem, keyPem, config.Find(KeySecret));
+            X509Certificate2Collection issuers = [];
+            issuers.ImportFromPem(chainPem);
+
             // Load the key again from PKCS #12, because TLS on Windows does not accept a key that exists only in memory.
+            var certificate = X509CertificateLoader.LoadPkcs12(fromPem.Export(X509ContentType.Pkcs12), null);
             return new SslServerAuthenticationOptions
             {
-                ServerCertificateContext = SslStreamCertificateContext.Create(
-                    X509CertificateLoader.LoadPkcs12(own.Export(X509ContentType.Pkcs12), null), others, offline: true)
+                ServerCertificateContext = SslStreamCertificateContext.Create(certificate, issuers, offline: true)
             };
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
         {
             throw new ConfigException(Chain, chain, e.Message);
         }
+    }
+
+    private static X509Certificate2 LoadPemCertificate(string chainPem, string keyPem, string? password)
+    {
+        if (string.IsNullOrWhiteSpace(password))
+        {
+            return X509Certificate2.CreateFromPem(chainPem, keyPem);
+        }
+
+        return X509Certificate2.CreateFromEncryptedPem(chainPem, keyPem, password);
+    }
+
+    private static string? FindAddressProblem(object value) =>
+        IPAddress.TryParse((string)value, out _) ? null : "An IP address is needed";
+
+    private static string? FindZoneProblem(object value)
+    {
+        var exists = TimeZoneInfo.TryFindSystemTimeZoneById(ZoneIds.ToSystemId((string)value), out _);
+        return exists ? null : "There is no such time zone";
     }
 }

@@ -24,13 +24,12 @@ internal sealed class SyslogSourceTask : SourceTask
         var port = config.GetInt(SyslogSourceConnector.Port);
         _partition = new Dictionary<string, object?> { ["listener"] = $"{protocol}:{port}" };
         _topic = SyslogSourceConnector.TopicOf(config);
-        _parser = new SyslogParser(
-            config.Find(SyslogSourceConnector.Zone) is { } zone
-                ? TimeZoneInfo.FindSystemTimeZoneById(ZoneIds.ToSystemId(zone))
-                : TimeZoneInfo.Local);
-        _listener = new SyslogListener(
-            new IPEndPoint(IPAddress.Parse(config.GetString(SyslogSourceConnector.Address)), port), protocol != "UDP",
-            SyslogSourceConnector.TlsOf(config), _messages, context);
+        var zoneId = config.Find(SyslogSourceConnector.Zone);
+        var zone = zoneId is null ? TimeZoneInfo.Local : TimeZoneInfo.FindSystemTimeZoneById(ZoneIds.ToSystemId(zoneId));
+        _parser = new SyslogParser(zone);
+        var address = new IPEndPoint(IPAddress.Parse(config.GetString(SyslogSourceConnector.Address)), port);
+        var tls = SyslogSourceConnector.TlsOf(config);
+        _listener = new SyslogListener(address, isStream: protocol != "UDP", tls, _messages, context);
         return Task.CompletedTask;
     }
 

@@ -32,9 +32,10 @@ internal sealed class ReceivedMessages
     {
         if (!_messages.Reader.TryPeek(out _))
         {
-            using var limited = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            limited.CancelAfter(timeout);
-            await ((Task)_messages.Reader.WaitToReadAsync(limited.Token).AsTask()).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+            deadline.CancelAfter(timeout);
+            Task arrival = _messages.Reader.WaitToReadAsync(deadline.Token).AsTask();
+            await arrival.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellation.ThrowIfCancellationRequested();
         }
 

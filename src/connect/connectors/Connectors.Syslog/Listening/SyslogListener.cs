@@ -42,7 +42,9 @@ internal sealed partial class SyslogListener : IAsyncDisposable
         _messages = messages;
         _tls = tls;
         _context = context;
-        _socket = new Socket(address.AddressFamily, isStream ? SocketType.Stream : SocketType.Dgram, isStream ? ProtocolType.Tcp : ProtocolType.Udp);
+        var socketType = isStream ? SocketType.Stream : SocketType.Dgram;
+        var protocol = isStream ? ProtocolType.Tcp : ProtocolType.Udp;
+        _socket = new Socket(address.AddressFamily, socketType, protocol);
         try
         {
             _socket.Bind(address);
@@ -58,10 +60,12 @@ internal sealed partial class SyslogListener : IAsyncDisposable
         catch (SocketException e)
         {
             _socket.Dispose();
-            throw new ConnectException($"The connector cannot listen on {address} ({(isStream ? "TCP" : "UDP")}): {e.Message}", e);
+            var protocolName = isStream ? "TCP" : "UDP";
+            throw new ConnectException($"The connector cannot listen on {address} ({protocolName}): {e.Message}", e);
         }
 
-        _listening = SupervisedLoop.Ends(error => _failure = error).Start(isStream ? AcceptAsync : ReceiveAsync, _ending.Token);
+        Func<Task> listen = isStream ? AcceptAsync : ReceiveAsync;
+        _listening = SupervisedLoop.Ends(error => _failure = error).Start(listen, _ending.Token);
     }
 
     /// <exception cref="SocketException">The listener has ended.</exception>
@@ -111,10 +115,11 @@ internal sealed partial class SyslogListener : IAsyncDisposable
     private async Task ReceiveAsync()
     {
         var buffer = new byte[MaxDatagramLength];
-        var anyone = new IPEndPoint(_socket.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any, 0);
+        var anyAddress = _socket.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any;
+        var anySender = new IPEndPoint(anyAddress, port: 0);
         while (true)
         {
-            var datagram = await _socket.ReceiveFromAsync(buffer, SocketFlags.None, anyone, _ending.Token);
+            var datagram = await _socket.ReceiveFromAsync(buffer, SocketFlags.None, anySender, _ending.Token);
             await _messages.AddAsync(
                 new Received(buffer[..datagram.ReceivedBytes], NameOf(datagram.RemoteEndPoint), DateTimeOffset.UtcNow), _ending.Token);
         }
@@ -143,7 +148,7 @@ internal sealed partial class SyslogListener : IAsyncDisposable
     private async Task ReadAsync(Socket connection)
     {
         await Task.Yield();
-        var from = NameOf(connection.RemoteEndPoint);
+        var sender = NameOf(connection.RemoteEndPoint);
         var pendingBytes = 0L;
         try
         {
@@ -160,14 +165,14 @@ internal sealed partial class SyslogListener : IAsyncDisposable
                     // Any web page can make a browser post to this port, and the lines of the body would become records.
                     if (isFirstMessage && Framing.IsHttpRequestLine(message))
                     {
-                        _context.ReportDropped($"TCP from {from}", "The connection is closed, because it begins with an HTTP request.");
+                        _context.ReportDropped($"TCP from {sender}", "The connection is closed, because it begins with an HTTP request.");
                         return;
                     }
 
                     isFirstMessage = false;
                     if (!message.IsEmpty)
                     {
-                        await _messages.AddAsync(new Received(message.ToArray(), from, DateTimeOffset.UtcNow), _ending.Token);
+                        await _messages.AddAsync(new Received(message.ToArray(), sender, DateTimeOffset.UtcNow), _ending.Token);
                     }
                 }
 
@@ -179,13 +184,12 @@ internal sealed partial class SyslogListener : IAsyncDisposable
                 }
             }
         }
-        catch (Exception e)
-            when (e is IOException or SocketException or AuthenticationException or OperationCanceledException && !_ending.IsCancellationRequested)
+        catch (Exception e) when (IsConnectionFailure(e) && !_ending.IsCancellationRequested)
         {
-            Lost(_context.Logger, from, e.GetBaseException().Message);
+            Lost(_context.Logger, sender, e.GetBaseException().Message);
             if (pendingBytes > 0)
             {
-                _context.ReportDropped($"TCP from {from}", $"The connection broke after {pendingBytes} bytes of a message.");
+                _context.ReportDropped($"TCP from {sender}", $"The connection broke after {pendingBytes} bytes of a message.");
             }
         }
     }
@@ -193,14 +197,25 @@ internal sealed partial class SyslogListener : IAsyncDisposable
     private async Task<SslStream> SecureAsync(Stream network, SslServerAuthenticationOptions options)
     {
         var stream = new SslStream(network);
-        using var limited = CancellationTokenSource.CreateLinkedTokenSource(_ending.Token);
-        limited.CancelAfter(HandshakeTimeout);
-        await stream.AuthenticateAsServerAsync(options, limited.Token);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_ending.Token);
+        timeout.CancelAfter(HandshakeTimeout);
+        await stream.AuthenticateAsServerAsync(options, timeout.Token);
         return stream;
     }
 
-    private static string NameOf(EndPoint? sender) =>
-        sender is not IPEndPoint ip ? "" : (ip.Address.IsIPv4MappedToIPv6 ? ip.Address.MapToIPv4() : ip.Address).ToString();
+    private static bool IsConnectionFailure(Exception error) =>
+        error is IOException or SocketException or AuthenticationException or OperationCanceledException;
+
+    private static string NameOf(EndPoint? sender)
+    {
+        if (sender is not IPEndPoint endpoint)
+        {
+            return "";
+        }
+
+        var address = endpoint.Address.IsIPv4MappedToIPv6 ? endpoint.Address.MapToIPv4() : endpoint.Address;
+        return address.ToString();
+    }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The connection of {Sender} is refused: there are {Most} already")]
     private static partial void TooMany(ILogger log, string sender, int most);

@@ -24,34 +24,46 @@ internal sealed partial record CefEvent(
 
         var fields = new List<string>(HeaderFields);
         var field = new StringBuilder();
-        var at = Begin.Length;
-        for (; at < text.Length && fields.Count < HeaderFields; at++)
+        var position = Begin.Length;
+        for (; position < text.Length && fields.Count < HeaderFields; position++)
         {
-            if (text[at] == '\\' && at + 1 < text.Length && text[at + 1] is '\\' or '|')
+            if (text[position] == '\\' && position + 1 < text.Length && text[position + 1] is '\\' or '|')
             {
-                field.Append(text[++at]);
+                position++;
+                field.Append(text[position]);
             }
-            else if (text[at] == '|')
+            else if (text[position] == '|')
             {
                 fields.Add(field.ToString());
                 field.Clear();
             }
             else
             {
-                field.Append(text[at]);
+                field.Append(text[position]);
             }
         }
 
-        if (fields.Count == HeaderFields - 1 && at == text.Length)
+        if (fields.Count == HeaderFields - 1 && position == text.Length)
         {
             // The event has no extension, and omits the bar before it.
             fields.Add(field.ToString());
         }
 
-        return fields.Count < HeaderFields ? null
-            : new CefEvent(
-                int.TryParse(fields[0], NumberStyles.None, CultureInfo.InvariantCulture, out var version) ? version : null, fields[1], fields[2],
-                fields[3], fields[4], fields[5], fields[6], ReadExtension(text[at..]));
+        if (fields.Count < HeaderFields)
+        {
+            return null;
+        }
+
+        var hasVersion = int.TryParse(fields[0], NumberStyles.None, CultureInfo.InvariantCulture, out var version);
+        return new CefEvent(
+            Version: hasVersion ? version : null,
+            Vendor: fields[1],
+            Product: fields[2],
+            ProductVersion: fields[3],
+            ClassId: fields[4],
+            Name: fields[5],
+            Severity: fields[6],
+            Extension: ReadExtension(text[position..]));
     }
 
     /// <summary>Reads the key-value pairs. A value may contain spaces, and ends where the next key begins.</summary>
@@ -61,14 +73,21 @@ internal sealed partial record CefEvent(
         var keys = Key().Matches(text);
         for (var i = 0; i < keys.Count; i++)
         {
-            var from = keys[i].Index + keys[i].Length;
-            var value = text[from..(i + 1 < keys.Count ? keys[i + 1].Index : text.Length)].TrimEnd(' ');
-            values[keys[i].Groups["key"].Value] =
-                Escape().Replace(value, match => match.Value[1] switch { 'n' => "\n", 'r' => "\r", var other => other.ToString() });
+            var start = keys[i].Index + keys[i].Length;
+            var end = i + 1 < keys.Count ? keys[i + 1].Index : text.Length;
+            var value = text[start..end].TrimEnd(' ');
+            values[keys[i].Groups["key"].Value] = Escape().Replace(value, Unescape);
         }
 
         return values;
     }
+
+    private static string Unescape(Match escape) => escape.Value[1] switch
+    {
+        'n' => "\n",
+        'r' => "\r",
+        var other => other.ToString(),
+    };
 
     [GeneratedRegex(@"(?:^|(?<= ))(?<key>[A-Za-z0-9_.\[\]-]{1,1023})=")]
     private static partial Regex Key();

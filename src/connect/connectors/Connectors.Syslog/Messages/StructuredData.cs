@@ -17,7 +17,7 @@ internal static class StructuredData
             return at == text.Length || text[at] == ' ';
         }
 
-        var read = new Dictionary<object, object?>();
+        var parsed = new Dictionary<object, object?>();
         while (i < text.Length && text[i] == '[')
         {
             var end = text.AsSpan(i).IndexOfAny(' ', ']');
@@ -33,12 +33,12 @@ internal static class StructuredData
                 return false;
             }
 
-            read[id] = values;
+            parsed[id] = values;
         }
 
         at = i;
-        elements = read;
-        return read.Count > 0;
+        elements = parsed;
+        return parsed.Count > 0;
     }
 
     private static bool TryReadValues(string text, ref int i, out Dictionary<object, object?> values)
@@ -58,15 +58,15 @@ internal static class StructuredData
                 return true;
             }
 
-            var equals = text.IndexOf('=', i);
-            if (equals < 0 || equals + 1 >= text.Length || text[equals + 1] != '"')
+            var equalsIndex = text.IndexOf('=', i);
+            if (equalsIndex < 0 || equalsIndex + 1 >= text.Length || text[equalsIndex + 1] != '"')
             {
                 return false;
             }
 
-            var name = text[i..equals];
+            var name = text[i..equalsIndex];
             var value = new StringBuilder();
-            for (i = equals + 2; i < text.Length && text[i] != '"'; i++)
+            for (i = equalsIndex + 2; i < text.Length && text[i] != '"'; i++)
             {
                 if (text[i] == '\\' && i + 1 < text.Length && text[i + 1] is '"' or '\\' or ']')
                 {

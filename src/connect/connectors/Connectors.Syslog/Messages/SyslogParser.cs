@@ -11,6 +11,7 @@ namespace Milena.Connectors.Syslog;
 internal sealed partial class SyslogParser(TimeZoneInfo zone)
 {
     private const int HighestPriority = 191;
+    private const int LevelsPerFacility = 8;
     private const string Nil = "-";
 
     private static readonly TimeSpan FastClock = TimeSpan.FromDays(7);
@@ -23,24 +24,36 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
     public SyslogMessage Parse(ReadOnlySpan<byte> bytes, DateTimeOffset received)
     {
         var raw = TextOf(bytes);
-        var at = 0;
-        int? priority = Priority().Match(raw) is { Success: true } match
-                && int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture) is var value and <= HighestPriority
-            ? value
-            : null;
-        if (priority is not null)
+        if (FindPriority(raw) is not { } priority)
         {
-            at = raw.IndexOf('>') + 1;
+            return Rfc3164(raw, 0, received, isSyslog: false);
         }
 
-        var message = (priority is null ? null : TryRfc5424(raw, at)) ?? Rfc3164(raw, at, received, isSyslog: priority is not null);
-        return message with { Facility = priority >> 3, Level = priority & 7 };
+        var start = raw.IndexOf('>') + 1;
+        var message = TryRfc5424(raw, start) ?? Rfc3164(raw, start, received, isSyslog: true);
+        return message with { Facility = priority / LevelsPerFacility, Level = priority % LevelsPerFacility };
+    }
+
+    private static int? FindPriority(string raw)
+    {
+        var match = Priority().Match(raw);
+        if (!match.Success)
+        {
+            return null;
+        }
+
+        var priority = int.Parse(match.Groups[1].Value, CultureInfo.InvariantCulture);
+        return priority <= HighestPriority ? priority : null;
     }
 
     /// <summary>Decodes UTF-8, or else Latin-1, which most programs without UTF-8 write and in which every byte is a character.</summary>
     private static string TextOf(ReadOnlySpan<byte> bytes)
     {
-        bytes = bytes.StartsWith(Encoding.UTF8.Preamble) ? bytes[Encoding.UTF8.Preamble.Length..] : bytes;
+        if (bytes.StartsWith(Encoding.UTF8.Preamble))
+        {
+            bytes = bytes[Encoding.UTF8.Preamble.Length..];
+        }
+
         bytes = bytes.TrimEnd("\r\n\0"u8);
         try
         {
@@ -62,9 +75,9 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
     }
 
     /// <returns>Null where the text has another form.</returns>
-    private SyslogMessage? TryRfc5424(string raw, int at)
+    private SyslogMessage? TryRfc5424(string raw, int start)
     {
-        if (Header5424().Match(raw, at) is not { Success: true } header)
+        if (Header5424().Match(raw, start) is not { Success: true } header)
         {
             return null;
         }
@@ -86,46 +99,47 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
         // Remove the byte order mark that marks the text as UTF-8.
         var text = raw[next..].TrimStart(' ').TrimStart('\uFEFF');
         var cef = CefEvent.TryParse(text);
-        return new SyslogMessage(cef is null ? SyslogMessage.Rfc5424 : SyslogMessage.Cef, raw, text)
+        var type = cef is null ? SyslogMessage.Rfc5424 : SyslogMessage.Cef;
+        return new SyslogMessage(type, raw, text)
         {
             Version = int.Parse(header.Groups["version"].Value, CultureInfo.InvariantCulture),
             Date = date,
-            Host = Field("host"),
-            AppName = Field("app"),
-            ProcessId = Field("process"),
-            MessageId = Field("id"),
+            Host = FindField("host"),
+            AppName = FindField("app"),
+            ProcessId = FindField("process"),
+            MessageId = FindField("id"),
             StructuredData = data,
             Event = cef,
         };
 
-        string? Field(string name) => header.Groups[name].Value switch { Nil => null, var value => value };
+        string? FindField(string name) => header.Groups[name].Value switch { Nil => null, var value => value };
     }
 
     /// <param name="isSyslog">Whether it has a priority.</param>
-    private SyslogMessage Rfc3164(string raw, int at, DateTimeOffset received, bool isSyslog)
+    private SyslogMessage Rfc3164(string raw, int position, DateTimeOffset received, bool isSyslog)
     {
         DateTimeOffset? date = null;
         string? host = null;
-        if (BsdTime().Match(raw, at) is { Success: true } bsd && TimeOf(bsd, received) is { } found)
+        if (BsdTime().Match(raw, position) is { Success: true } bsd && TimeOf(bsd, received) is { } bsdTime)
         {
-            date = found;
-            at = bsd.Index + bsd.Length;
-            host = bsd.Groups["origin"] is { Success: true } origin ? origin.Value : null;
+            date = bsdTime;
+            position = bsd.Index + bsd.Length;
+            host = FindGroup(bsd, "origin");
         }
-        else if (IsoTime().Match(raw, at) is { Success: true } iso && TimeOf(iso.Groups["time"].Value) is { } other)
+        else if (IsoTime().Match(raw, position) is { Success: true } iso && TimeOf(iso.Groups["time"].Value) is { } isoTime)
         {
-            date = other;
-            at = iso.Index + iso.Length;
+            date = isoTime;
+            position = iso.Index + iso.Length;
         }
 
         // The next word is a host only after a time, and only if it is not the tag.
-        if (date is not null && host is null && HostName().Match(raw, at) is { Success: true } name)
+        if (date is not null && host is null && HostName().Match(raw, position) is { Success: true } name)
         {
             host = name.Groups[1].Value;
-            at = name.Index + name.Length;
+            position = name.Index + name.Length;
         }
 
-        var text = raw[at..].TrimStart(' ');
+        var text = raw[position..].TrimStart(' ');
         if (CefEvent.TryParse(text) is { } cef)
         {
             return new SyslogMessage(SyslogMessage.Cef, raw, text) { Date = date, Host = host, Version = cef.Version, Event = cef };
@@ -137,21 +151,25 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
         }
 
         var tag = TagName().Match(text);
-        return new SyslogMessage(SyslogMessage.Rfc3164, raw, tag.Success ? text[tag.Length..] : text)
+        var content = tag.Success ? text[tag.Length..] : text;
+        return new SyslogMessage(SyslogMessage.Rfc3164, raw, content)
         {
             Date = date,
             Host = host,
-            Tag = tag.Success ? tag.Groups["tag"].Value : null,
-            ProcessId = tag.Groups["process"] is { Success: true } process ? process.Value : null,
+            Tag = FindGroup(tag, "tag"),
+            ProcessId = FindGroup(tag, "process"),
         };
     }
+
+    private static string? FindGroup(Match match, string name) =>
+        match.Groups[name] is { Success: true } group ? group.Value : null;
 
     private DateTimeOffset? TimeOf(Match bsd, DateTimeOffset received)
     {
         var month = Array.IndexOf(Months, bsd.Groups["month"].Value) + 1;
         var day = int.Parse(bsd.Groups["day"].Value, CultureInfo.InvariantCulture);
-        var given = bsd.Groups["year"].Value;
-        var named = bsd.Groups["zone"].Value;
+        var yearText = bsd.Groups["year"].Value;
+        var zoneName = bsd.Groups["zone"].Value;
         if (!TimeOnly.TryParse(bsd.Groups["clock"].Value, CultureInfo.InvariantCulture, out var clock))
         {
             return null;
@@ -159,12 +177,20 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
 
         // Without a year, choose the latest such day that is not in the future, allowing for fast clocks. At New Year, a message from
         // December is from the old year.
-        int[] years = given.Length > 0 ? [int.Parse(given, CultureInfo.InvariantCulture)] : [received.Year + 1, received.Year, received.Year - 1];
-        // In the first and the last year of the calendar, a zone can move the time out of it.
-        foreach (var year in years.Where(year => year is > 1 and < 9999 && day >= 1 && day <= DateTime.DaysInMonth(year, month)))
+        var hasYear = yearText.Length > 0;
+        var latestYear = hasYear ? int.Parse(yearText, CultureInfo.InvariantCulture) : received.Year + 1;
+        var earliestYear = hasYear ? latestYear : received.Year - 1;
+        for (var year = latestYear; year >= earliestYear; year--)
         {
-            var time = In(new DateOnly(year, month, day).ToDateTime(clock), named);
-            if (given.Length > 0 || time - received < FastClock)
+            // In the first and the last year of the calendar, a zone can move the time out of it.
+            var isYearInRange = year is > 1 and < 9999;
+            if (!isYearInRange || day < 1 || day > DateTime.DaysInMonth(year, month))
+            {
+                continue;
+            }
+
+            var time = In(new DateOnly(year, month, day).ToDateTime(clock), zoneName);
+            if (hasYear || time - received < FastClock)
             {
                 return time;
             }
@@ -177,18 +203,35 @@ internal sealed partial class SyslogParser(TimeZoneInfo zone)
     private DateTimeOffset? TimeOf(string text)
     {
         text = text.Replace(',', '.');
-        var hasZone = text.EndsWith('Z') || text.AsSpan(19).IndexOfAny('+', '-') >= 0;
-        return !DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time) ? null
-            : hasZone ? time
-            : In(time.DateTime, "");
+        var afterSeconds = text.AsSpan("yyyy-MM-ddTHH:mm:ss".Length);
+        var hasZone = text.EndsWith('Z') || afterSeconds.ContainsAny('+', '-');
+        if (!DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time))
+        {
+            return null;
+        }
+
+        return hasZone ? time : In(time.DateTime, zoneName: "");
     }
 
-    /// <param name="named">The zone in the message. Names such as CET are ambiguous, so the configured zone is used for them.</param>
-    private DateTimeOffset In(DateTime time, string named) => named is "UTC" or "GMT" or "Z" ? new DateTimeOffset(time, TimeSpan.Zero)
-        : named.Length > 0 && named[0] is '+' or '-'
-            && DateTimeOffset.TryParse($"{time:yyyy-MM-dd'T'HH:mm:ss.fffffff}{named}", CultureInfo.InvariantCulture, out var exact)
-            ? exact
-        : new DateTimeOffset(time, zone.GetUtcOffset(time));
+    /// <param name="zoneName">The zone in the message. Names such as CET are ambiguous, so the configured zone is used for them.</param>
+    private DateTimeOffset In(DateTime time, string zoneName)
+    {
+        if (zoneName is "UTC" or "GMT" or "Z")
+        {
+            return new DateTimeOffset(time, TimeSpan.Zero);
+        }
+
+        if (zoneName is ['+' or '-', ..])
+        {
+            var withOffset = $"{time:yyyy-MM-dd'T'HH:mm:ss.fffffff}{zoneName}";
+            if (DateTimeOffset.TryParse(withOffset, CultureInfo.InvariantCulture, out var exact))
+            {
+                return exact;
+            }
+        }
+
+        return new DateTimeOffset(time, zone.GetUtcOffset(time));
+    }
 
     [GeneratedRegex(@"\A<(\d{1,3})>")]
     private static partial Regex Priority();
