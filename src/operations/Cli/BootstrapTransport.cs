@@ -33,7 +33,7 @@ internal sealed class BootstrapTransport(string server, SecurityOptions security
 
     public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
     {
-        using var silence = waiting.For($"{host}:{port}");
+        using var waitNotice = waiting.For($"{host}:{port}");
         var waitTimeout = timeout < HandshakeTimeout ? timeout : HandshakeTimeout;
         try
         {
@@ -53,16 +53,7 @@ internal sealed class BootstrapTransport(string server, SecurityOptions security
                 _unreachable.Add((host, port));
                 if (_unreachable.Count >= _addresses)
                 {
-                    failed.TrySetResult(e switch
-                    {
-                        LoginRefusedException => e.Message,
-                        TimeoutException =>
-                            $"No broker responds at {server}: nothing has come within {waitTimeout.TotalSeconds} s. "
-                                + "See whether the node is suspended or overloaded, or name another broker with --server HOST:PORT.",
-                        _ =>
-                            $"No broker responds at {server}: {e.Message.TrimEnd('.')}. Start a node with 'milena start', "
-                                + "or name a broker with --server HOST:PORT.",
-                    });
+                    failed.TrySetResult(DescribeFailure(e, waitTimeout));
                 }
             }
 
@@ -71,6 +62,17 @@ internal sealed class BootstrapTransport(string server, SecurityOptions security
     }
 
     public ValueTask DisposeAsync() => _inner.DisposeAsync();
+
+    private string DescribeFailure(Exception error, TimeSpan timeout) => error switch
+    {
+        LoginRefusedException => error.Message,
+        TimeoutException =>
+            $"No broker responds at {server}: nothing has come within {timeout.TotalSeconds} s. "
+                + "See whether the node is suspended or overloaded, or name another broker with --server HOST:PORT.",
+        _ =>
+            $"No broker responds at {server}: {error.Message.TrimEnd('.')}. Start a node with 'milena start', "
+                + "or name a broker with --server HOST:PORT.",
+    };
 
     private TaskCompletionSource FailureOf(string host, int port) =>
         _failures.GetOrAdd((host, port), _ => new(TaskCreationOptions.RunContinuationsAsynchronously));

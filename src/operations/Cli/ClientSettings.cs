@@ -10,6 +10,8 @@ namespace Milena.Cli;
 /// <summary>Client settings under their Kafka names. Those that only Java's clients have are ignored, since both may share a file.</summary>
 internal sealed class ClientSettings
 {
+    private const short AcksAll = -1;
+
     /// <summary>The call timeout is shorter than the client's default of one minute, because a user is waiting.</summary>
     private static readonly ClientOptions Defaults =
         new() { ClientId = "milena-cli", CallTimeout = TimeSpan.FromSeconds(30), AllowTopicCreation = false };
@@ -28,9 +30,14 @@ internal sealed class ClientSettings
         _settings = settings;
         try
         {
-            Security = AsksForLogin && Protocol is "SASL_SSL" or "SASL_PLAINTEXT"
-                ? SecurityWith(Protocol == "SASL_SSL", RequireLoginAsync)
-                : SecurityOptions.From(_settings.GetValueOrDefault);
+            if (AsksForLogin && Protocol is "SASL_SSL" or "SASL_PLAINTEXT")
+            {
+                Security = SecurityWith(hasTls: Protocol == "SASL_SSL", RequireLoginAsync);
+            }
+            else
+            {
+                Security = SecurityOptions.From(_settings.GetValueOrDefault);
+            }
         }
         catch (FormatException e)
         {
@@ -42,8 +49,24 @@ internal sealed class ClientSettings
     public SecurityOptions Security { get; private init; }
 
     /// <summary>Whether the settings call for a token, and have no other source of one than <c>milena login</c>.</summary>
-    public bool AsksForLogin => Find("sasl.oauthbearer.token.endpoint.url") is null
-        && ((Find("sasl.mechanism") ?? Find("sasl.mechanisms")) is { } name ? name == "OAUTHBEARER" : Find(LoginOptions.IssuerKey) is not null);
+    public bool AsksForLogin
+    {
+        get
+        {
+            if (Find("sasl.oauthbearer.token.endpoint.url") is not null)
+            {
+                return false;
+            }
+
+            var mechanism = Find("sasl.mechanism") ?? Find("sasl.mechanisms");
+            if (mechanism is not null)
+            {
+                return mechanism == "OAUTHBEARER";
+            }
+
+            return Find(LoginOptions.IssuerKey) is not null;
+        }
+    }
 
     private string? Protocol => Find("security.protocol")?.ToUpperInvariant();
 
@@ -106,11 +129,11 @@ internal sealed class ClientSettings
         get
         {
             var defaults = new ProducerOptions();
-            var acks = Find("acks") is { } given ? (short)(given == "all" ? -1 : Number("acks", -1)) : defaults.Acks;
+            var acks = Find("acks") == "all" ? AcksAll : (short)Number("acks", defaults.Acks);
             return defaults with
             {
                 Acks = acks,
-                Idempotent = Find("enable.idempotence") is { } idempotent ? Flag("enable.idempotence", idempotent) : acks == -1,
+                Idempotent = GetBoolean("enable.idempotence", defaultValue: acks == AcksAll),
                 Linger = Time("linger.ms", defaults.Linger),
                 BatchBytes = (int)Number("batch.size", defaults.BatchBytes),
                 MaxRequestBytes = (int)Number("max.request.size", defaults.MaxRequestBytes),
@@ -118,9 +141,7 @@ internal sealed class ClientSettings
                 DeliveryTimeout = Time("delivery.timeout.ms", defaults.DeliveryTimeout),
                 UnknownPartitionTimeout = TimeSpan.Zero,
                 MaxInFlight = (int)Number("max.in.flight.requests.per.connection", defaults.MaxInFlight),
-                Compression = Find("compression.type") is not { } codec ? defaults.Compression
-                    : Enum.TryParse<CompressionCodec>(codec, ignoreCase: true, out var known) && Enum.IsDefined(known) ? known
-                    : throw new CommandException($"compression.type is none, gzip, snappy, lz4 or zstd, not '{codec}'."),
+                Compression = GetCompression(defaults.Compression),
             };
         }
     }
@@ -140,9 +161,7 @@ internal sealed class ClientSettings
                     var other => throw new CommandException($"auto.offset.reset is earliest, latest or none, not '{other}'."),
                 },
                 ReadCommitted = Find("isolation.level") == "read_committed",
-                AutoCommitInterval = Find("enable.auto.commit") is { } commits && !Flag("enable.auto.commit", commits)
-                    ? TimeSpan.Zero
-                    : Time("auto.commit.interval.ms", defaults.AutoCommitInterval),
+                AutoCommitInterval = GetAutoCommitInterval(defaults.AutoCommitInterval),
                 SessionTimeout = Time("session.timeout.ms", defaults.SessionTimeout),
                 HeartbeatInterval = Time("heartbeat.interval.ms", defaults.HeartbeatInterval),
                 MaxPollInterval = Time("max.poll.interval.ms", defaults.MaxPollInterval),
@@ -162,33 +181,44 @@ internal sealed class ClientSettings
     /// <param name="file">A .properties file; null for none.</param>
     /// <param name="warn">Receives a line for each unknown key, and if the file is not in Unicode.</param>
     /// <exception cref="CommandException">It cannot be read.</exception>
-    public static ClientSettings Read(string? file, Action<string> warn) => file switch
+    public static ClientSettings Read(string? file, Action<string> warn)
     {
-        null => None,
+        if (file is null)
+        {
+            return None;
+        }
+
         // In Kafka's tools, --config takes a topic's setting.
-        _ when file.Contains('=', StringComparison.Ordinal) && !File.Exists(file) =>
-            throw new CommandException("--config takes a file with the settings of a client. For KEY=VALUE, use --set."),
-        _ => new(UserFiles.ReadSettings(file, warn, Known)),
-    };
+        if (file.Contains('=', StringComparison.Ordinal) && !File.Exists(file))
+        {
+            throw new CommandException("--config takes a file with the settings of a client. For KEY=VALUE, use --set.");
+        }
+
+        return new(UserFiles.ReadSettings(file, warn, Known));
+    }
 
     /// <summary>These settings, with some of them replaced.</summary>
     public ClientSettings With(IReadOnlyDictionary<string, string> more) =>
         new(new Dictionary<string, string>(_settings.Where(setting => !more.ContainsKey(setting.Key)).Concat(more)));
 
-    /// <summary>These settings with the saved login for the brokers, unless they ask for other credentials or would take TLS from it.</summary>
+    /// <summary>These settings with the saved login for the brokers, unless they name other credentials or disable its TLS.</summary>
     public ClientSettings WithLogin(LoginStore logins, string server)
     {
-        var takesLogin = Protocol is null || (AsksForLogin && Security.Sasl is not null);
-        if (!takesLogin || logins.Find(server) is not { } login || (login.HasTls && Protocol == "SASL_PLAINTEXT"))
+        if (FindUsableLogin(logins, server) is not { } login)
         {
-            return Protocol is null && AsksForLogin && Find(LoginOptions.IssuerKey) is not null
-                ? new(_settings) { Security = SecurityWith(ImpliesTls(SavedLogin.BrokersIn(server)), RequireLoginAsync) }
-                : this;
+            var requiresLogin = Protocol is null && AsksForLogin && Find(LoginOptions.IssuerKey) is not null;
+            if (!requiresLogin)
+            {
+                return this;
+            }
+
+            var hasTls = ImpliesTls(SavedLogin.BrokersIn(server));
+            return new(_settings) { Security = SecurityWith(hasTls, RequireLoginAsync) };
         }
 
-        return new(_settings) { Security = SecurityWith(login.HasTls || Protocol == "SASL_SSL", TokenAsync) };
+        return new(_settings) { Security = SecurityWith(login.HasTls || Protocol == "SASL_SSL", GetTokenAsync) };
 
-        async ValueTask<string> TokenAsync(CancellationToken cancellation)
+        async ValueTask<string> GetTokenAsync(CancellationToken cancellation)
         {
             try
             {
@@ -207,7 +237,8 @@ internal sealed class ClientSettings
     public bool ImpliesTls(string[] brokers)
     {
         var addresses = brokers.DefaultIfEmpty("").Select(LoginOptions.AddressOf).ToList();
-        return (Find("ssl.truststore.location") ?? Find("ssl.ca.location")) is not null || addresses.Exists(address => !address.IsLoopback);
+        var trustStore = Find("ssl.truststore.location") ?? Find("ssl.ca.location");
+        return trustStore is not null || addresses.Exists(address => !address.IsLoopback);
     }
 
     /// <summary>OAUTHBEARER, with the certificates of these settings.</summary>
@@ -230,19 +261,69 @@ internal sealed class ClientSettings
     private static ValueTask<string> RequireLoginAsync(CancellationToken cancellation) => throw new LoginRefusedException(
         "There is no login for these brokers. Run 'milena login' with the same options, or set sasl.oauthbearer.token.endpoint.url.");
 
-    private static bool Flag(string key, string value)
+    private SavedLogin? FindUsableLogin(LoginStore logins, string server)
     {
-        if (!bool.TryParse(value, out var yes))
+        var usesSaslLogin = AsksForLogin && Security.Sasl is not null;
+        if (Protocol is not null && !usesSaslLogin)
         {
-            throw new CommandException($"{key} is true or false, not '{value}'.");
+            return null;
         }
 
-        return yes;
+        var login = logins.Find(server);
+        var wouldDisableTls = login is { HasTls: true } && Protocol == "SASL_PLAINTEXT";
+        return wouldDisableTls ? null : login;
     }
 
-    private long Number(string key, long otherwise) => Find(key) is not { } text ? otherwise
-        : long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number
-        : throw new CommandException($"{key} is a number, not '{text}'.");
+    private CompressionCodec GetCompression(CompressionCodec defaultValue)
+    {
+        if (Find("compression.type") is not { } text)
+        {
+            return defaultValue;
+        }
 
-    private TimeSpan Time(string key, TimeSpan otherwise) => TimeSpan.FromMilliseconds(Number(key, (long)otherwise.TotalMilliseconds));
+        if (!Enum.TryParse<CompressionCodec>(text, ignoreCase: true, out var codec) || !Enum.IsDefined(codec))
+        {
+            throw new CommandException($"compression.type is none, gzip, snappy, lz4 or zstd, not '{text}'.");
+        }
+
+        return codec;
+    }
+
+    private TimeSpan GetAutoCommitInterval(TimeSpan defaultValue)
+    {
+        var isEnabled = GetBoolean("enable.auto.commit", defaultValue: true);
+        return isEnabled ? Time("auto.commit.interval.ms", defaultValue) : TimeSpan.Zero;
+    }
+
+    private bool GetBoolean(string key, bool defaultValue)
+    {
+        if (Find(key) is not { } text)
+        {
+            return defaultValue;
+        }
+
+        if (!bool.TryParse(text, out var value))
+        {
+            throw new CommandException($"{key} is true or false, not '{text}'.");
+        }
+
+        return value;
+    }
+
+    private long Number(string key, long defaultValue)
+    {
+        if (Find(key) is not { } text)
+        {
+            return defaultValue;
+        }
+
+        if (!long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number))
+        {
+            throw new CommandException($"{key} is a number, not '{text}'.");
+        }
+
+        return number;
+    }
+
+    private TimeSpan Time(string key, TimeSpan defaultValue) => TimeSpan.FromMilliseconds(Number(key, (long)defaultValue.TotalMilliseconds));
 }

@@ -26,12 +26,7 @@ internal sealed class ClusterCommand : Command
 
     /// <summary>As above, for work that succeeds or throws.</summary>
     public ClusterCommand(string name, string summary, Func<Session, Task> work, string? notes = null, Service? service = null)
-        : this(
-            name,
-            summary,
-            (Func<Session, Task<int>>)(async session => { await work(session).ConfigureAwait(false); return ExitCodes.Success; }),
-            notes,
-            service)
+        : this(name, summary, WithSuccessExitCode(work), notes, service)
     {
     }
 
@@ -40,6 +35,12 @@ internal sealed class ClusterCommand : Command
     public SharedOptions Shared { get; }
 
     public Task<int> RunAsync(Session session) => _work(session);
+
+    private static Func<Session, Task<int>> WithSuccessExitCode(Func<Session, Task> work) => async session =>
+    {
+        await work(session).ConfigureAwait(false);
+        return ExitCodes.Success;
+    };
 }
 
 /// <summary>The options of every command that works on a cluster.</summary>
@@ -70,10 +71,12 @@ internal sealed class SharedOptions
     public SharedOptions(Service? service)
     {
         Service = service;
-        Config.Description = service is null
-            ? Config.Description
-            : "settings in a .properties file: credentials, such as basic.auth.user.info=NAME:PASSWORD, and certificates, "
+        if (service is not null)
+        {
+            Config.Description = "settings in a .properties file: credentials, such as basic.auth.user.info=NAME:PASSWORD, and certificates, "
                 + "such as ssl.truststore.location=ca.pem";
+        }
+
         Url = new Option<string?>(service?.Option ?? "--url")
         {
             HelpName = "URL",

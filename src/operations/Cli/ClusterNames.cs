@@ -25,19 +25,25 @@ internal static class ClusterNames
             return [];
         }
 
-        return Task.Run(async () =>
+        return Task.Run<string[]>(async () =>
         {
             using var stop = new CancellationTokenSource(Timeout);
             await using var session = new Session(context.ParseResult, command.Shared, new Terminal(TextWriter.Null, TextWriter.Null));
             try
             {
                 var names = query(session, stop.Token);
-                return await Task.WhenAny(names, session.Unreachable).ConfigureAwait(false) == names ? [.. await names.ConfigureAwait(false)] : [];
+                var firstCompleted = await Task.WhenAny(names, session.Unreachable).ConfigureAwait(false);
+                if (firstCompleted != names)
+                {
+                    return [];
+                }
+
+                return [.. await names.ConfigureAwait(false)];
             }
             catch (Exception e) when (e is ClientException or OperationCanceledException or CommandException)
             {
                 // Print no error: it would appear in the middle of the line that the user is typing.
-                return (string[])[];
+                return [];
             }
         }).GetAwaiter().GetResult();
     }

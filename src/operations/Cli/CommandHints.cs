@@ -8,28 +8,39 @@ internal sealed class CommandHints(IEnumerable<string> names)
         names.Select(name => name.Split(' ')).ToLookup(words => words[0], words => words.ElementAtOrDefault(1));
 
     /// <inheritdoc cref="Hints.For"/>
-    public string For(IReadOnlyList<string> arguments) =>
-        Find(arguments[0], arguments.ElementAtOrDefault(1) ?? "") is { } meant ? $" Did you mean '{CommandTree.Program} {meant}'?" : "";
+    public string For(IReadOnlyList<string> arguments)
+    {
+        var command = Find(arguments[0], arguments.ElementAtOrDefault(1) ?? "");
+        return command is null ? "" : $" Did you mean '{CommandTree.Program} {command}'?";
+    }
 
     private string? Find(string first, string second)
     {
         var groups = _subcommands.Select(group => group.Key).ToList();
         // Kafka's tools are named as in kafka-topics.sh.
         var word = first.Replace("kafka-", "", StringComparison.Ordinal).Replace(".sh", "", StringComparison.Ordinal);
-        var owners = groups.FindAll(group => _subcommands[group].Contains(word));
-        if (!groups.Contains(word) && Hints.Find(second, owners) is { } owner)
+        var isGroup = groups.Contains(word);
+
+        // The user may have swapped the words, as in "list topic".
+        var parentGroups = groups.FindAll(group => _subcommands[group].Contains(word));
+        if (!isGroup && Hints.Find(second, parentGroups) is { } parent)
         {
-            return $"{owner} {word}";
+            return $"{parent} {word}";
         }
 
-        if ((groups.Contains(word) ? word : Hints.Find(word, groups)) is not { } nearest)
+        var nearestGroup = isGroup ? word : Hints.Find(word, groups);
+        if (nearestGroup is null)
         {
-            return owners is [var only] ? $"{only} {word}" : null;
+            return parentGroups is [var onlyParent] ? $"{onlyParent} {word}" : null;
         }
 
-        var subcommands = _subcommands[nearest].OfType<string>().ToList();
-        return (subcommands.Contains(second) ? second : Hints.Find(second, subcommands)) is { } subcommand ? $"{nearest} {subcommand}"
-            : nearest == first ? null
-            : nearest;
+        var subcommands = _subcommands[nearestGroup].OfType<string>().ToList();
+        var subcommand = subcommands.Contains(second) ? second : Hints.Find(second, subcommands);
+        if (subcommand is not null)
+        {
+            return $"{nearestGroup} {subcommand}";
+        }
+
+        return nearestGroup == first ? null : nearestGroup;
     }
 }

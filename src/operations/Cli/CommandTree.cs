@@ -74,14 +74,26 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
                 .Concat(Others.Select(Row)));
 
     /// <summary>Each command with what its <c>--help</c> prints.</summary>
-    internal IEnumerable<(string Name, string Help)> Helps =>
-    [
-        .. start is null ? [] : new[] { (start.Name, start.Help) },
-        .. Groups.Select(group => group.Create()).SelectMany(group => group.Subcommands.Prepend(group)).OfType<ClusterCommand>()
-            .Where(command => !command.Hidden).Select(command => (Name: HelpText.NameOf(command), Help: HelpText.Of(command)))
-            .Concat(Others.Select(command => (command.Name, Help: HelpOf(command))))
-            .OrderBy(command => command.Name, StringComparer.Ordinal),
-    ];
+    internal IEnumerable<(string Name, string Help)> Helps
+    {
+        get
+        {
+            List<(string Name, string Help)> helps = [];
+            if (start is not null)
+            {
+                helps.Add((start.Name, start.Help));
+            }
+
+            var clusterHelps = Groups.Select(group => group.Create())
+                .SelectMany(group => group.Subcommands.Prepend(group))
+                .OfType<ClusterCommand>()
+                .Where(command => !command.Hidden)
+                .Select(command => (Name: HelpText.NameOf(command), Help: HelpText.Of(command)));
+            var standaloneHelps = Others.Select(command => (command.Name, Help: HelpOf(command)));
+            helps.AddRange(clusterHelps.Concat(standaloneHelps).OrderBy(help => help.Name, StringComparer.Ordinal));
+            return helps;
+        }
+    }
 
     private ICommand[] Others => field ??= [.. commands, new CompletionCommand(), new ManualCommand(this)];
 
@@ -99,12 +111,9 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         }
         catch (ClientException e)
         {
-            return Fail(
-                terminal,
-                ErrorText.Of(e),
-                e.Code is ErrorCode.NetworkException or ErrorCode.RequestTimedOut or ErrorCode.SaslAuthenticationFailed
-                    ? ExitCodes.Unreachable
-                    : ExitCodes.Failure);
+            var isUnreachable = e.Code is ErrorCode.NetworkException or ErrorCode.RequestTimedOut or ErrorCode.SaslAuthenticationFailed;
+            var exitCode = isUnreachable ? ExitCodes.Unreachable : ExitCodes.Failure;
+            return Fail(terminal, ErrorText.Of(e), exitCode);
         }
         catch (OperationCanceledException)
         {
@@ -158,16 +167,25 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         }
 
         var wantsHelp = arguments.TakeWhile(argument => argument != "--").Any(argument => argument is "--help" or "-h");
-        if (Others.FirstOrDefault(command => command.Name.Split(' ').SequenceEqual(arguments.Take(command.Name.Split(' ').Length))) is { } found)
+        foreach (var standalone in Others)
         {
-            return wantsHelp
-                ? Print(terminal, HelpOf(found))
-                : await found.RunAsync([.. arguments.Skip(found.Name.Split(' ').Length)], terminal).ConfigureAwait(false);
+            var nameWords = standalone.Name.Split(' ');
+            if (!nameWords.SequenceEqual(arguments.Take(nameWords.Length)))
+            {
+                continue;
+            }
+
+            if (wantsHelp)
+            {
+                return Print(terminal, HelpOf(standalone));
+            }
+
+            return await standalone.RunAsync([.. arguments.Skip(nameWords.Length)], terminal).ConfigureAwait(false);
         }
 
         var group = Array.Find(Groups, group => group.Name == first);
-        var relatives = Others.Where(command => command.Name.Split(' ')[0] == first).ToList();
-        if (group is null && relatives.Count == 0)
+        var addedSubcommands = Others.Where(command => command.Name.Split(' ')[0] == first).ToList();
+        if (group is null && addedSubcommands.Count == 0)
         {
             throw new CommandException($"Unknown command '{first}'.{HintFor(arguments)} Try: {Program} --help");
         }
@@ -175,21 +193,30 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
         var parsed = group?.Create().Parse(arguments, Parsing);
         if (parsed?.CommandResult.Command is ClusterCommand command)
         {
-            return wantsHelp ? Print(terminal, HelpText.Of(command)) : await RunAsync(command, parsed, terminal).ConfigureAwait(false);
+            if (wantsHelp)
+            {
+                return Print(terminal, HelpText.Of(command));
+            }
+
+            return await RunClusterCommandAsync(command, parsed, terminal).ConfigureAwait(false);
         }
 
-        return wantsHelp
-            ? Print(
-                terminal,
-                $"usage: {Program} {first} COMMAND{Environment.NewLine}{Environment.NewLine}"
-                    + $"{ListOf((group is null ? [] : Subcommands(group)).Concat(relatives.Select(Row)))}")
-            : throw new CommandException(
-                arguments.Count == 1
-                    ? $"A command is missing behind '{first}'. Try: {Program} {first} --help"
-                    : $"'{first} {arguments[1]}' is no command.{HintFor(arguments)} Try: {Program} {first} --help");
+        if (wantsHelp)
+        {
+            var subcommands = group is null ? [] : Subcommands(group);
+            var list = ListOf(subcommands.Concat(addedSubcommands.Select(Row)));
+            return Print(terminal, $"usage: {Program} {first} COMMAND{Environment.NewLine}{Environment.NewLine}{list}");
+        }
+
+        if (arguments.Count == 1)
+        {
+            throw new CommandException($"A command is missing behind '{first}'. Try: {Program} {first} --help");
+        }
+
+        throw new CommandException($"'{first} {arguments[1]}' is no command.{HintFor(arguments)} Try: {Program} {first} --help");
     }
 
-    private static async Task<int> RunAsync(ClusterCommand command, ParseResult parsed, Terminal terminal)
+    private static async Task<int> RunClusterCommandAsync(ClusterCommand command, ParseResult parsed, Terminal terminal)
     {
         if (HelpText.FirstErrorIn(parsed) is { } mistake)
         {
@@ -210,15 +237,20 @@ public sealed class CommandTree(IReadOnlyList<ICommand> commands, ICommand? star
 
     private string CompletionsOf(string line)
     {
-        var first = Groups.Select(group => new Suggestion(group.Name, group.Summary))
-            .Concat(Others.Select(other => new Suggestion(other.Name.Split(' ')[0], other.Summary)));
-        var completer = new Completer(
-            GroupOf,
-            [.. first, .. start is null ? [] : new[] { new Suggestion(start.Name, start.Summary) }],
-            Others,
-            start);
-        return string.Join('\n', completer.Complete(line).Select(found => found.Meaning.Length > 0 ? $"{found.Text}\t{found.Meaning}" : found.Text));
+        var firstWords = Groups.Select(group => new Suggestion(group.Name, group.Summary))
+            .Concat(Others.Select(other => new Suggestion(other.Name.Split(' ')[0], other.Summary)))
+            .ToList();
+        if (start is not null)
+        {
+            firstWords.Add(new Suggestion(start.Name, start.Summary));
+        }
+
+        var completer = new Completer(GroupOf, firstWords, Others, start);
+        return string.Join('\n', completer.Complete(line).Select(FormatSuggestion));
     }
+
+    private static string FormatSuggestion(Suggestion suggestion) =>
+        suggestion.Meaning.Length > 0 ? $"{suggestion.Text}\t{suggestion.Meaning}" : suggestion.Text;
 
     /// <summary>Whether the program adds commands to this group.</summary>
     private bool IsShared(CommandGroup group) => Others.Any(command => command.Name.Split(' ')[0] == group.Name);

@@ -8,36 +8,50 @@ internal static class ErrorText
 {
     public static string Of(ClientException error)
     {
-        const string appendLimit = $"the producer's {nameof(ProducerOptions.MaxRequestBytes)}";
-        if (error.Code == ErrorCode.MessageTooLarge && error.Message.Contains(appendLimit, StringComparison.Ordinal))
-        {
-            return error.Message.Replace(appendLimit, "max.request.size", StringComparison.Ordinal);
-        }
-
         if (error.Code == ErrorCode.MessageTooLarge)
         {
-            // The client's message names its C# option. Users of commands know that setting by its Kafka name.
-            return error.Message.EndsWith($"({nameof(ProducerOptions.MaxRequestBytes)}).", StringComparison.Ordinal)
-                ? error.Message.Replace(
-                    $" ({nameof(ProducerOptions.MaxRequestBytes)}).",
-                    ". Set max.request.size in a file, and name it with --config.",
-                    StringComparison.Ordinal)
-                : $"{error.Message.TrimEnd('.')}. The topic's setting max.message.bytes says how large a record may be.";
+            return ExplainMessageTooLarge(error.Message);
         }
 
-        if (error.Code is ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId or ErrorCode.GroupIdNotFound
-            or ErrorCode.TransactionalIdNotFound
-            && error.Message.LastIndexOf("': ", StringComparison.Ordinal) is > 0 and var end)
+        if (Words(error.Code) is not { } explanation)
+        {
+            return error.Message;
+        }
+
+        var isNotFound = error.Code is ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId
+            or ErrorCode.GroupIdNotFound or ErrorCode.TransactionalIdNotFound;
+        var nameEnd = error.Message.LastIndexOf("': ", StringComparison.Ordinal);
+        if (isNotFound && nameEnd > 0)
         {
             // Replace the broker's own sentence, which does not say where to look.
-            return $"{error.Message[..end]}': {Words(error.Code)}.";
+            return $"{error.Message[..nameEnd]}': {explanation}.";
         }
 
-        return Words(error.Code) is { } words ? error.Message.Replace($": {error.Code}.", $": {words}.", StringComparison.Ordinal) : error.Message;
+        return error.Message.Replace($": {error.Code}.", $": {explanation}.", StringComparison.Ordinal);
     }
 
     /// <summary><c>1 broker</c>, <c>2 brokers</c>.</summary>
     public static string Count(long number, string what) => $"{number} {what}{(number == 1 ? "" : "s")}";
+
+    /// <summary>The client's message names its C# option. Users of commands know that setting by its Kafka name.</summary>
+    private static string ExplainMessageTooLarge(string message)
+    {
+        const string appendLimit = $"the producer's {nameof(ProducerOptions.MaxRequestBytes)}";
+        if (message.Contains(appendLimit, StringComparison.Ordinal))
+        {
+            return message.Replace(appendLimit, "max.request.size", StringComparison.Ordinal);
+        }
+
+        if (message.EndsWith($"({nameof(ProducerOptions.MaxRequestBytes)}).", StringComparison.Ordinal))
+        {
+            return message.Replace(
+                $" ({nameof(ProducerOptions.MaxRequestBytes)}).",
+                ". Set max.request.size in a file, and name it with --config.",
+                StringComparison.Ordinal);
+        }
+
+        return $"{message.TrimEnd('.')}. The topic's setting max.message.bytes says how large a record may be.";
+    }
 
     /// <summary>An explanation of an error code; null if the code's name is clear enough.</summary>
     private static string? Words(ErrorCode code) => code switch

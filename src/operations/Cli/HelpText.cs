@@ -12,18 +12,20 @@ internal static partial class HelpText
     public static string Of(ClusterCommand command)
     {
         var arguments = string.Concat(command.Arguments.Select(argument => $" {UsageOf(argument)}"));
-        var own = command.Options.Where(option => !option.Hidden && !command.Shared.All.Contains(option)).ToList();
+        var ownOptions = command.Options.Where(option => !option.Hidden && !command.Shared.All.Contains(option)).ToList();
         var rows = command.Arguments.Where(argument => argument.Description is not null).Select(argument => (argument.Name, argument.Description))
-            .Concat(own.Select(Row)).Concat(command.Shared.All.Select(Row)).ToList();
+            .Concat(ownOptions.Select(Row)).Concat(command.Shared.All.Select(Row)).ToList();
         var width = rows.Max(row => row.Name.Length);
+        var notes = command.Notes is null ? "" : $" {command.Notes}";
+        var service = command.Shared.Service;
+        var unreachable = service is null ? "no broker responds" : $"the {service.Name} does not respond";
         List<string> parts =
         [
             $"usage: {CommandTree.Program} {NameOf(command)}{arguments} [options]",
-            $"{char.ToUpperInvariant(command.Description![0])}{command.Description[1..]}.{(command.Notes is null ? "" : $" {command.Notes}")}",
+            $"{char.ToUpperInvariant(command.Description![0])}{command.Description[1..]}.{notes}",
             string.Join(Environment.NewLine, rows.Select(row => $"{Indent}{row.Name.PadRight(width)}  {row.Description}")),
             "Exit code: 0 it is done, 1 it is refused or the result is negative, 2 the arguments are wrong, 3 "
-                + $"{(command.Shared.Service is { } service ? $"the {service.Name}" : "no broker")} "
-                + $"{(command.Shared.Service is null ? "responds" : "does not respond")}.",
+                + $"{unreachable}.",
         ];
         return string.Join(Environment.NewLine + Environment.NewLine, parts);
     }
@@ -39,25 +41,28 @@ internal static partial class HelpText
         var words = parsed.CommandResult.Children.OfType<ArgumentResult>()
             .SelectMany(argument => argument.Tokens)
             .Concat(parsed.UnmatchedTokens.Select(word => new Token(word, TokenType.Argument, null!)));
-        return parsed.Tokens.All(token => token.Type != TokenType.DoubleDash)
-            && words.FirstOrDefault(word => word.Value is ['-', _, ..]) is { } unknown
-            ? OfUnknownOption(unknown.Value.Split('=')[0], parsed.CommandResult.Command)
-            : parsed.Errors is [var error, ..] ? Of(error) : null;
+        var hasDoubleDash = parsed.Tokens.Any(token => token.Type == TokenType.DoubleDash);
+        if (!hasDoubleDash && words.FirstOrDefault(word => word.Value is ['-', _, ..]) is { } unknownOption)
+        {
+            return OfUnknownOption(unknownOption.Value.Split('=')[0], parsed.CommandResult.Command);
+        }
+
+        return parsed.Errors is [var error, ..] ? DescribeParseError(error) : null;
     }
 
     private static string OfUnknownOption(string name, Command command)
     {
         // Kafka's tools have --topic and --group where these commands take the name alone.
-        if (command.Arguments.FirstOrDefault(argument => $"--{argument.Name}".Equals(name, StringComparison.OrdinalIgnoreCase)) is { } plain)
+        if (command.Arguments.FirstOrDefault(argument => $"--{argument.Name}".Equals(name, StringComparison.OrdinalIgnoreCase)) is { } positional)
         {
-            return $"Unknown option '{name}'. Give {plain.Name} without an option.";
+            return $"Unknown option '{name}'. Give {positional.Name} without an option.";
         }
 
         var options = command.Options.Where(option => !option.Hidden).SelectMany(option => option.Aliases.Append(option.Name));
         return $"Unknown option '{name}'.{Hints.For(name, options.Append("--help"))}";
     }
 
-    private static string Of(ParseError error) => error switch
+    private static string DescribeParseError(ParseError error) => error switch
     {
         { SymbolResult: ArgumentResult { Tokens: [], Argument: var argument, Parent: CommandResult } } => $"{argument.Name} is missing.",
         _ when Unmatched().Match(error.Message) is { Success: true } match => $"'{match.Groups[1].Value}' is not expected.",
@@ -67,10 +72,13 @@ internal static partial class HelpText
         _ => error.Message.ReplaceLineEndings(" ").Replace("\t", "", StringComparison.Ordinal),
     };
 
-    private static (string Name, string? Description) Row(Option option) =>
-        ($"{string.Join(", ", option.Aliases.Where(alias => alias.Length == 2).Append(option.Name))}"
-            + $"{(option.HelpName is null ? "" : $" {option.HelpName}")}",
-            option.Description);
+    private static (string Name, string? Description) Row(Option option)
+    {
+        var shortAliases = option.Aliases.Where(alias => alias.Length == 2);
+        var names = string.Join(", ", shortAliases.Append(option.Name));
+        var usage = option.HelpName is null ? names : $"{names} {option.HelpName}";
+        return (usage, option.Description);
+    }
 
     private static string UsageOf(Argument argument)
     {

@@ -29,8 +29,11 @@ internal static class AclCommands
         var user = User();
         return new ClusterCommand("list", "list ACLs", async session =>
         {
+            var rules = await session.Admin
+                .ListRulesAsync(resources.Filters(session, session.Get(user), AclPattern.Match))
+                .ConfigureAwait(false);
             session.Output.Rows(
-                await session.Admin.ListRulesAsync(resources.Filters(session, session.Get(user), AclPattern.Match)).ConfigureAwait(false),
+                rules,
                 "There are no such ACLs.",
                 new("principal", rule => rule.Principal),
                 new(session.Output.TextOrJson("permission", json: "rule"), rule => RuleText.WordOf(rule.Permission)),
@@ -71,7 +74,7 @@ internal static class AclCommands
             added.ThrowIfFailed();
             session.Warn(rules.SelectMany(rule => RuleText.WarningsFor(rule, Prefixed)));
             session.Output.Done(
-                $"Added {rules.Count} ACL{(rules.Count == 1 ? "" : "s")} for {rules[0].Principal}.",
+                $"Added {ErrorText.Count(rules.Count, "ACL")} for {rules[0].Principal}.",
                 ("principal", rules[0].Principal),
                 ("added", rules.Count));
         }, notes) { user, operations, resources.All, prefix, host };
@@ -97,26 +100,34 @@ internal static class AclCommands
             }
 
             var permission = session.Get(only) switch { "allow" => AclPermission.Allow, "deny" => AclPermission.Deny, _ => AclPermission.Any };
-            var pattern = (session.Get(prefixed), session.Get(literal)) switch
-            {
-                (true, false) => AclPattern.Prefixed,
-                (false, true) => AclPattern.Literal,
-                _ => AclPattern.Any,
-            };
-            var named = AccessGrant.Operations.FirstOrDefault(aclOperation => AccessGrant.WordOf(aclOperation) == session.Get(operation),
+            var pattern = ChoosePattern(session.Get(prefixed), session.Get(literal));
+            var selectedOperation = AccessGrant.Operations.FirstOrDefault(aclOperation => AccessGrant.WordOf(aclOperation) == session.Get(operation),
                 AclOperation.Any);
             var filters = resources.Filters(session, session.Get(user), pattern)
-                .Select(filter => filter with { Permission = permission, Pattern = pattern, Operation = named, Host = session.Get(host) })
+                .Select(filter => filter with { Permission = permission, Pattern = pattern, Operation = selectedOperation, Host = session.Get(host) })
                 .ToList();
             var count = (await session.Admin.ListRulesAsync(filters).ConfigureAwait(false)).Count;
-            if (count > 0)
+            if (count == 0)
             {
-                session.Confirm(yes, $"This deletes {count} ACL{(count == 1 ? "" : "s")}.");
-                (await session.Admin.DeleteAclsAsync(filters).ConfigureAwait(false)).ThrowIfFailed();
+                session.Output.Done("There are no such ACLs.", ("deleted", count));
+                return;
             }
 
-            session.Output.Done(count == 0 ? "There are no such ACLs." : $"Deleted {count} ACL{(count == 1 ? "" : "s")}.", ("deleted", count));
+            session.Confirm(yes, $"This deletes {ErrorText.Count(count, "ACL")}.");
+            var deleted = await session.Admin.DeleteAclsAsync(filters).ConfigureAwait(false);
+            deleted.ThrowIfFailed();
+            session.Output.Done($"Deleted {ErrorText.Count(count, "ACL")}.", ("deleted", count));
         }, "The ACLs of a user, those with a name, or those with both.") { resources.All, user, only, operation, host, prefixed, literal, yes };
+    }
+
+    private static AclPattern ChoosePattern(bool wantsPrefixed, bool wantsLiteral)
+    {
+        if (wantsPrefixed == wantsLiteral)
+        {
+            return AclPattern.Any;
+        }
+
+        return wantsPrefixed ? AclPattern.Prefixed : AclPattern.Literal;
     }
 
     private static ClusterCommand Why()
@@ -142,7 +153,7 @@ internal static class AclCommands
                 session.Get(topic) ?? throw new CommandException("Name the topic, such as --topic orders."))
             {
                 Host = session.Get(host),
-                MemberOf = [.. (session.Get(memberOf) ?? []).Select(name => name.Split(':', 2) is ["Group", var bare] ? bare : name)],
+                MemberOf = [.. (session.Get(memberOf) ?? []).Select(RemoveGroupPrefix)],
                 Group = session.Get(group),
                 TransactionalId = session.Get(transaction),
             };
@@ -171,6 +182,8 @@ internal static class AclCommands
               milena acl why alice consume --topic orders --group billing --host 10.0.0.7
             """) { user, action, topic, group, transaction, host, memberOf };
     }
+
+    private static string RemoveGroupPrefix(string name) => name.Split(':', 2) is ["Group", var group] ? group : name;
 
     private static Option<string?> User() => new("--user") { HelpName = "USER", Description = "only ACLs for this user" };
 }

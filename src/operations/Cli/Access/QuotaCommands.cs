@@ -91,7 +91,7 @@ internal static class QuotaCommands
             return entity == new QuotaEntity() ? null : entity;
         }
 
-        private static Option<string?> Named(string name, string value, string all) =>
-            new(name) { HelpName = value, Description = $"'{AccessAdministration.Default}': all {all} without a quota of their own" };
+        private static Option<string?> Named(string name, string helpName, string pluralNoun) =>
+            new(name) { HelpName = helpName, Description = $"'{AccessAdministration.Default}': all {pluralNoun} without a quota of their own" };
     }
 }

@@ -27,13 +27,16 @@ internal sealed class ResourceOptions
     {
         var principal = user is null ? null : AccessGrant.PrincipalOf(user);
         var scope = Scope(session);
-        return scope.IsEmpty
-            ? [new AclFilter(Principal: principal)]
-            : scope.Resources.Select(resource => new AclFilter(resource.Type, resource.Name, principal, Pattern: pattern));
+        if (scope.IsEmpty)
+        {
+            return [new AclFilter(Principal: principal)];
+        }
+
+        return scope.Resources.Select(resource => new AclFilter(resource.Type, resource.Name, principal, Pattern: pattern));
     }
 
-    private static Option<string[]> Named(string name, string value) =>
-        new(name) { HelpName = value, Description = "may be repeated; * for all", DefaultValueFactory = _ => [] };
+    private static Option<string[]> Named(string name, string helpName) =>
+        new(name) { HelpName = helpName, Description = "may be repeated; * for all", DefaultValueFactory = _ => [] };
 }
 
 /// <summary>What the commands for users, rules and quotas share.</summary>
@@ -60,10 +63,16 @@ internal static class AccessWords
     /// <summary>What a command says of an empty list, which does not prove that the cluster has nothing to list.</summary>
     /// <param name="otherwise">The sentence for a client that is shown everything.</param>
     /// <param name="count">How many resources the brokers have listed. They are asked nothing more if there are some.</param>
-    public static async Task<string> DescribeEmptyAsync(this Session session, AclResourceType type, int count, string otherwise) =>
-        count == 0 && !session.Output.IsJson && await session.Admin.MayHideAsync(type).ConfigureAwait(false)
-            ? MaySeeNo(RuleText.WordOf(type))
-            : otherwise;
+    public static async Task<string> DescribeEmptyAsync(this Session session, AclResourceType type, int count, string otherwise)
+    {
+        if (count != 0 || session.Output.IsJson)
+        {
+            return otherwise;
+        }
+
+        var mayHideResources = await session.Admin.MayHideAsync(type).ConfigureAwait(false);
+        return mayHideResources ? MaySeeNo(RuleText.WordOf(type)) : otherwise;
+    }
 
     public static string MaySeeNo(string what) => $"You may see no {what}. The cluster may have some that your permissions do not cover.";
 }

@@ -27,9 +27,10 @@ internal static class RoleCommands
         var user = new Option<string?>("--user") { HelpName = "USER", Description = "only the roles of this user, or of Group:NAME" };
         return new ClusterCommand("list", "list the roles that users and groups have", async session =>
         {
-            var filter = new AclFilter(Principal: session.Get(user) is { } name ? AccessGrant.PrincipalOf(name) : null);
+            var principal = session.Get(user) is { } name ? AccessGrant.PrincipalOf(name) : null;
+            var rules = await session.Admin.ListRulesAsync([new AclFilter(Principal: principal)]).ConfigureAwait(false);
             session.Output.Rows(
-                RoleBinding.In(await session.Admin.ListRulesAsync([filter]).ConfigureAwait(false)),
+                RoleBinding.In(rules),
                 "The ACLs make up no such roles.",
                 new("principal", binding => binding.Principal),
                 new("role", binding => binding.Role.Name),
@@ -65,8 +66,9 @@ internal static class RoleCommands
         {
             try
             {
-                var named = Role.Named(session.Get(role));
-                return change(session, named, named.RulesFor(session.Get(user), resources.Scope(session) with { ArePrefixes = session.Get(prefix) }));
+                var selectedRole = Role.Named(session.Get(role));
+                var scope = resources.Scope(session) with { ArePrefixes = session.Get(prefix) };
+                return change(session, selectedRole, selectedRole.RulesFor(session.Get(user), scope));
             }
             catch (FormatException e)
             {
@@ -89,26 +91,30 @@ internal static class RoleCommands
     private static async Task RevokeAsync(Session session, Role role, IReadOnlyList<AclRule> rules)
     {
         var principal = rules[0].Principal;
-        var (deleted, keeping) = RoleBinding.Revoke(rules, await session.Admin.ListRulesAsync([new(Principal: principal)]).ConfigureAwait(false));
-        if (deleted.Count == 0)
+        var currentRules = await session.Admin.ListRulesAsync([new(Principal: principal)]).ConfigureAwait(false);
+        var (rulesToDelete, overlappingRoles) = RoleBinding.Revoke(rules, currentRules);
+        if (rulesToDelete.Count == 0 && overlappingRoles.Count == 0)
         {
-            throw new CommandException(keeping.Count == 0
-                ? $"{principal} has no ACL of {role.Name} for that. Its roles are listed by: milena role list"
-                : $"{principal} has these ACLs as {keeping[0].Role.Name}: revoke that role.");
+            throw new CommandException($"{principal} has no ACL of {role.Name} for that. Its roles are listed by: milena role list");
         }
 
-        foreach (var rule in deleted)
+        if (rulesToDelete.Count == 0)
+        {
+            throw new CommandException($"{principal} has these ACLs as {overlappingRoles[0].Role.Name}: revoke that role.");
+        }
+
+        foreach (var rule in rulesToDelete)
         {
             await session.Admin.DeleteRuleAsync(rule).ConfigureAwait(false);
         }
 
         session.Output.Done(
-            $"Deleted {Counted(deleted.Count)} of {role.Name} for {principal}."
-                + string.Concat(keeping.Select(other => $" Those that {other.Role.Name} on {other.Resource} needs stay.")),
+            $"Deleted {Counted(rulesToDelete.Count)} of {role.Name} for {principal}."
+                + string.Concat(overlappingRoles.Select(other => $" Those that {other.Role.Name} on {other.Resource} needs stay.")),
             ("principal", principal),
             ("role", role.Name),
-            ("deleted", deleted.Count));
+            ("deleted", rulesToDelete.Count));
     }
 
-    private static string Counted(int rules) => $"{rules} ACL{(rules == 1 ? "" : "s")}";
+    private static string Counted(int rules) => ErrorText.Count(rules, "ACL");
 }

@@ -51,7 +51,12 @@ internal static class UserCommands
             var user = session.Get(name);
             var warnings = await session.Admin.WarnOfDeletingAsync(user).ConfigureAwait(false)
                 ?? throw new CommandException($"There is no user '{user}'. 'milena user list' shows them.", ExitCodes.Failure);
-            session.Warn(session.Get(yes) ? warnings : []);
+            if (session.Get(yes))
+            {
+                // Without --yes, the warnings are part of the confirmation prompt.
+                session.Warn(warnings);
+            }
+
             session.Confirm(yes, string.Join(' ', [.. warnings, $"The user {user} will no longer be able to authenticate."]));
             await session.Admin.DeleteUserAsync(user).ConfigureAwait(false);
             session.Output.Done(
@@ -68,16 +73,28 @@ internal static class UserCommands
     }
 
     /// <returns>Null for all.</returns>
-    private static List<ScramMechanism>? MechanismsOf(string? name) =>
-        name is null ? null
-        : AccessAdministration.Mechanisms.Where(mechanism => AccessAdministration.NameOf(mechanism)
-            .Equals(name, StringComparison.OrdinalIgnoreCase)).ToList()
-            is { Count: > 0 } found ? found
-        : throw new CommandException($"--mechanism is SCRAM-SHA-256 or SCRAM-SHA-512, not '{name}'.");
+    private static List<ScramMechanism>? MechanismsOf(string? name)
+    {
+        if (name is null)
+        {
+            return null;
+        }
+
+        var mechanisms = AccessAdministration.Mechanisms
+            .Where(mechanism => AccessAdministration.NameOf(mechanism).Equals(name, StringComparison.OrdinalIgnoreCase))
+            .ToList();
+        if (mechanisms.Count == 0)
+        {
+            throw new CommandException($"--mechanism is SCRAM-SHA-256 or SCRAM-SHA-512, not '{name}'.");
+        }
+
+        return mechanisms;
+    }
 
     private static string? Ask(Session session)
     {
-        if ((session.Terminal.ReadSecret ?? session.Terminal.ReadLine) is not { } readLine)
+        var readLine = session.Terminal.ReadSecret ?? session.Terminal.ReadLine;
+        if (readLine is null)
         {
             throw new CommandException("A password is needed: name a file with --password-file.");
         }

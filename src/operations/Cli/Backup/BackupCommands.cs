@@ -20,12 +20,15 @@ internal static class BackupCommands
             var result = await new ClusterBackup(session.Client, store)
                 .RunAsync(TopicCommands.Matcher(session.Get(topics)), progress.Report, session.Stopped).ConfigureAwait(false);
             progress.Dispose();
+            var totalBytes = result.Manifest.Topics
+                .SelectMany(topic => topic.Partitions)
+                .SelectMany(partition => partition.Files)
+                .Sum(file => file.Bytes);
             session.Output.Done(
                 $"Copied {ErrorText.Count(result.Records, "new record")} of {ErrorText.Count(result.Topics, "topic")} to {store.Name}.",
                 ("topics", result.Topics),
                 ("records", result.Records),
-                ("bytes",
-                    new ByteCount(result.Manifest.Topics.Sum(topic => topic.Partitions.Sum(partition => partition.Files.Sum(file => file.Bytes))))),
+                ("bytes", new ByteCount(totalBytes)),
                 ("notes", result.Notes));
             Write(session, result.Notes);
             if (result.SkippedOffsets > 0)
@@ -65,12 +68,12 @@ internal static class BackupCommands
             using var progress = new LateProgress(session, options.CheckOnly ? "Checking" : "Restoring");
             var result = await new ClusterRestore(session.Client, store).RunAsync(options, progress.Report, session.Stopped).ConfigureAwait(false);
             progress.Dispose();
+            var content = $"{ErrorText.Count(result.Records, "record")} of {ErrorText.Count(result.Topics, "topic")}";
+            var summary = options.CheckOnly
+                ? $"The backup is complete: {content} can be restored."
+                : $"Restored {content}, and the offsets of {ErrorText.Count(result.Groups, "group")}.";
             session.Output.Done(
-                options.CheckOnly
-                    ? $"The backup is complete: {ErrorText.Count(result.Records, "record")} of "
-                        + $"{ErrorText.Count(result.Topics, "topic")} can be restored."
-                    : $"Restored {ErrorText.Count(result.Records, "record")} of {ErrorText.Count(result.Topics, "topic")}, "
-                        + $"and the offsets of {ErrorText.Count(result.Groups, "group")}.",
+                summary,
                 ("topics", result.Topics),
                 ("records", result.Records),
                 ("groups", result.Groups),
@@ -105,7 +108,12 @@ internal static class BackupCommands
     /// <summary>Prints the notes on what a backup lacks. JSON output already contains them.</summary>
     private static void Write(Session session, IReadOnlyList<string> notes)
     {
-        foreach (var note in session.Output.IsJson ? [] : notes)
+        if (session.Output.IsJson)
+        {
+            return;
+        }
+
+        foreach (var note in notes)
         {
             session.Terminal.Errors.WriteLine(SafeText.Line(note));
         }
@@ -116,7 +124,11 @@ internal static class BackupCommands
     {
         private Progress? _bar;
 
-        public void Report(long done, long total) => (_bar ??= session.Progress(what, total)).Report(done);
+        public void Report(long done, long total)
+        {
+            _bar ??= session.Progress(what, total);
+            _bar.Report(done);
+        }
 
         public void Dispose() => _bar?.Dispose();
     }

@@ -50,15 +50,46 @@ internal sealed class BackupLocation(string name, string description)
     public IBackupStore Open(Session session)
     {
         var address = session.Get(_address);
-        var colon = address.IndexOf(':', StringComparison.Ordinal);
-        var isUrl = colon > 0 && address[..colon].All(char.IsAsciiLetterOrDigit) && address.AsSpan(colon).StartsWith("://", StringComparison.Ordinal);
-        // Do not treat "s3:/bucket" as a folder. A slash is easily forgotten, and the user would notice only when the backup is needed.
-        if (!isUrl && (!BucketAddress.HasScheme(address) || Directory.Exists(address)))
+        if (IsFolder(address))
         {
             return new FolderStore(address);
         }
 
-        if (BucketAddress.Parse(address) is not { } place)
+        if (BucketAddress.Parse(address) is not { } location)
+        {
+            throw CreateInvalidAddressError(address);
+        }
+
+        var url = session.Get(_endpoint);
+        if (url is not null)
+        {
+            ValidateEndpointUrl(url);
+        }
+
+        return location.Scheme switch
+        {
+            BucketAddress.Azure => new BucketStore(OpenAzure(location, url), address),
+            BucketAddress.Gcs => new BucketStore(OpenGcs(location, url), address),
+            _ => new BucketStore(OpenS3(location, url, session), address),
+        };
+    }
+
+    private static bool IsFolder(string address)
+    {
+        var colon = address.IndexOf(':', StringComparison.Ordinal);
+        var isUrl = colon > 0 && address[..colon].All(char.IsAsciiLetterOrDigit) && address.AsSpan(colon).StartsWith("://", StringComparison.Ordinal);
+        if (isUrl)
+        {
+            return false;
+        }
+
+        // Do not treat "s3:/bucket" as a folder. A slash is easily forgotten, and the user would notice only when the backup is needed.
+        return !BucketAddress.HasScheme(address) || Directory.Exists(address);
+    }
+
+    private static CommandException CreateInvalidAddressError(string address)
+    {
+        if (BucketAddress.MayHoldCredentials(address))
         {
             var credentials = address.Split(':')[0] switch
             {
@@ -66,29 +97,20 @@ internal sealed class BackupLocation(string name, string description)
                 BucketAddress.Gcs => GcsNames.Credentials,
                 _ => Names.Credentials,
             };
-            throw new CommandException(BucketAddress.MayHoldCredentials(address)
-                ? $"The address of a bucket takes no credentials: {credentials}."
-                : $"{address} is no place for backups: they go to folders, and to buckets such as {BucketAddress.Examples}. "
-                    + $"A folder of this name is ./{address}.");
+            return new CommandException($"The address of a bucket takes no credentials: {credentials}.");
         }
 
-        var url = UrlOf(session.Get(_endpoint));
-        return new BucketStore(
-            place.Scheme switch
-            {
-                BucketAddress.Azure => OpenAzure(place, url),
-                BucketAddress.Gcs => OpenGcs(place, url),
-                _ => OpenS3(place, url, session),
-            },
-            address);
+        return new CommandException(
+            $"{address} is no place for backups: they go to folders, and to buckets such as {BucketAddress.Examples}. "
+                + $"A folder of this name is ./{address}.");
     }
 
-    private static AzureBucket OpenAzure(BucketAddress place, string? url)
+    private static AzureBucket OpenAzure(BucketAddress location, string? url)
     {
         var settings = new AzureSettings
         {
-            Bucket = place.Bucket,
-            Prefix = place.Prefix,
+            Bucket = location.Bucket,
+            Prefix = location.Prefix,
             Url = url,
             Account = Variable(AccountVariable),
             Key = Variable(AzureNames.Key),
@@ -108,11 +130,11 @@ internal sealed class BackupLocation(string name, string description)
     }
 
     /// <summary>Without a URL, Google's library reads the variable itself, and takes more kinds of credentials from it.</summary>
-    private static GcsBucket OpenGcs(BucketAddress place, string? url) => new(
+    private static GcsBucket OpenGcs(BucketAddress location, string? url) => new(
         new GcsSettings
         {
-            Bucket = place.Bucket,
-            Prefix = place.Prefix,
+            Bucket = location.Bucket,
+            Prefix = location.Prefix,
             Url = url,
             KeyPath = url is null ? null : Variable(GooglesVariable),
             RequestTimeout = Timeout,
@@ -121,21 +143,26 @@ internal sealed class BackupLocation(string name, string description)
 
     private static string? Variable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
 
-    private static string? UrlOf(string? typed) =>
-        typed is null || (Uri.TryCreate(typed, UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", UserInfo: "", Query: "" })
-            ? typed
-            : throw new CommandException($"{EndpointName} takes a URL without credentials, such as http://127.0.0.1:9000.");
-
-    private S3Bucket OpenS3(BucketAddress place, string? url, Session session)
+    private static void ValidateEndpointUrl(string text)
     {
-        var amazons = S3Settings.OfAmazonsTools();
+        var isValid = Uri.TryCreate(text, UriKind.Absolute, out var url)
+            && url is { Scheme: "http" or "https", UserInfo: "", Query: "" };
+        if (!isValid)
+        {
+            throw new CommandException($"{EndpointName} takes a URL without credentials, such as http://127.0.0.1:9000.");
+        }
+    }
+
+    private S3Bucket OpenS3(BucketAddress location, string? url, Session session)
+    {
+        var awsDefaults = S3Settings.OfAmazonsTools();
         return new S3Bucket(
             new S3Settings
             {
-                Bucket = place.Bucket,
-                Prefix = place.Prefix,
-                Url = url ?? amazons.Url,
-                Region = session.Get(_region) ?? amazons.Region,
+                Bucket = location.Bucket,
+                Prefix = location.Prefix,
+                Url = url ?? awsDefaults.Url,
+                Region = session.Get(_region) ?? awsDefaults.Region,
                 PathStyle = !session.Get(_virtualHost),
                 RequestTimeout = Timeout,
             },

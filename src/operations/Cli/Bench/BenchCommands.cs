@@ -34,32 +34,55 @@ internal static class BenchCommands
             var latencies = new Latencies(total);
             var run = new ProduceRun(producer, name, values, latencies);
             var sending = run.RunAsync(total, session.Get(rate), session.Stopped);
-            while (!session.Output.IsJson && await Task.WhenAny(sending, Task.Delay(ReportInterval)).ConfigureAwait(false) != sending)
+            if (!session.Output.IsJson)
             {
-                // The progress line of kafka-producer-perf-test, which Kafka's system tests take apart by position like the last line.
-                var window = latencies.NextWindow();
-                session.Terminal.Output.WriteLine(Format(
-                    $"{window.Records} records sent, {window.RecordsPerSecond:0.0} records/sec ({window.RecordsPerSecond * values[0].Length / Megabyte:0.00} MB/sec), {window.AverageMs:0.0} ms avg latency, {window.MaxMs:0.0} ms max latency."));
+                while (await Task.WhenAny(sending, Task.Delay(ReportInterval)).ConfigureAwait(false) != sending)
+                {
+                    PrintProduceProgress(session, latencies.NextWindow(), values[0].Length);
+                }
             }
 
             await sending.ConfigureAwait(false);
-            var sent = latencies.Total();
-            var at = latencies.Percentiles(0.5, 0.95, 0.99, 0.999);
-
-            // Scripts that read kafka-producer-perf-test, such as those of Kafka's system tests, take this line apart by position.
-            session.Output.Done(
-                Format($"{sent.Records} records sent, {sent.RecordsPerSecond:0.000000} records/sec ({sent.RecordsPerSecond * values[0].Length / Megabyte:0.00} MB/sec), {sent.AverageMs:0.00} ms avg latency, {sent.MaxMs:0.00} ms max latency, {at[0]:0} ms 50th, {at[1]:0} ms 95th, {at[2]:0} ms 99th, {at[3]:0} ms 99.9th."),
-                ("records", sent.Records),
-                ("seconds", sent.Elapsed.TotalSeconds),
-                ("records per second", sent.RecordsPerSecond),
-                ("megabytes per second", sent.RecordsPerSecond * values[0].Length / Megabyte),
-                ("average ms", sent.AverageMs),
-                ("max ms", sent.MaxMs),
-                ("p50 ms", at[0]),
-                ("p95 ms", at[1]),
-                ("p99 ms", at[2]),
-                ("p999 ms", at[3]));
+            PrintProduceResult(session, latencies, values[0].Length);
         }, "Prints what kafka-producer-perf-test prints.") { topic, records, size, rate, settings };
+    }
+
+    /// <summary>The progress line of kafka-producer-perf-test, which Kafka's system tests parse by position.</summary>
+    private static void PrintProduceProgress(Session session, Latencies.Summary window, int valueBytes)
+    {
+        var megabytesPerSecond = window.RecordsPerSecond * valueBytes / Megabyte;
+        session.Terminal.Output.WriteLine(string.Create(
+            CultureInfo.InvariantCulture,
+            $"{window.Records} records sent, {window.RecordsPerSecond:0.0} records/sec "
+                + $"({megabytesPerSecond:0.00} MB/sec), "
+                + $"{window.AverageMs:0.0} ms avg latency, {window.MaxMs:0.0} ms max latency."));
+    }
+
+    /// <summary>The last line of kafka-producer-perf-test, which scripts parse by position.</summary>
+    private static void PrintProduceResult(Session session, Latencies latencies, int valueBytes)
+    {
+        var sent = latencies.Total();
+        var percentiles = latencies.Percentiles(0.5, 0.95, 0.99, 0.999);
+        var megabytesPerSecond = sent.RecordsPerSecond * valueBytes / Megabyte;
+        var line = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{sent.Records} records sent, {sent.RecordsPerSecond:0.000000} records/sec "
+                + $"({megabytesPerSecond:0.00} MB/sec), "
+                + $"{sent.AverageMs:0.00} ms avg latency, {sent.MaxMs:0.00} ms max latency, "
+                + $"{percentiles[0]:0} ms 50th, {percentiles[1]:0} ms 95th, "
+                + $"{percentiles[2]:0} ms 99th, {percentiles[3]:0} ms 99.9th.");
+        session.Output.Done(
+            line,
+            ("records", sent.Records),
+            ("seconds", sent.Elapsed.TotalSeconds),
+            ("records per second", sent.RecordsPerSecond),
+            ("megabytes per second", megabytesPerSecond),
+            ("average ms", sent.AverageMs),
+            ("max ms", sent.MaxMs),
+            ("p50 ms", percentiles[0]),
+            ("p95 ms", percentiles[1]),
+            ("p99 ms", percentiles[2]),
+            ("p999 ms", percentiles[3]));
     }
 
     private static ClusterCommand Consume()
@@ -74,40 +97,45 @@ internal static class BenchCommands
         return new ClusterCommand("consume", "read a topic from its beginning, and tell how many records a second come", async session =>
         {
             var name = session.Get(topic);
-            var first = await session.Admin.ListOffsetsAsync(name, OffsetSpec.Earliest).ConfigureAwait(false);
-            var ends = (await session.Admin.ListOffsetsAsync(name, OffsetSpec.Latest).ConfigureAwait(false))
-                .Where(end => end.Value.Offset > first[end.Key].Offset)
+            var startOffsets = await session.Admin.ListOffsetsAsync(name, OffsetSpec.Earliest).ConfigureAwait(false);
+            var endOffsets = (await session.Admin.ListOffsetsAsync(name, OffsetSpec.Latest).ConfigureAwait(false))
+                .Where(end => end.Value.Offset > startOffsets[end.Key].Offset)
                 .ToDictionary(end => new TopicPartition(name, end.Key), end => end.Value.Offset!.Value);
             await using var consumer = session.Client.CreateConsumer<byte[], byte[]>(
                 options: session.Settings.With(Options.Assignments(session.Get(settings)!)).Consumer);
-            consumer.Assign(ends.Keys.ToDictionary(partition => partition, partition => first[partition.Partition].Offset ?? 0));
-            var begun = DateTimeOffset.Now;
+            consumer.Assign(endOffsets.Keys.ToDictionary(partition => partition, partition => startOffsets[partition.Partition].Offset ?? 0));
+            var startTime = DateTimeOffset.Now;
             var start = Stopwatch.GetTimestamp();
-            var wanted = session.Get(records) ?? long.MaxValue;
-            var read = 0L;
+            var maxRecords = session.Get(records) ?? long.MaxValue;
+            var recordsRead = 0L;
             var bytes = 0L;
-            var connected = TimeSpan.Zero;
-            using var progress = session.Progress("Reading", Math.Min(wanted, ends.Sum(end => end.Value - (first[end.Key.Partition].Offset ?? 0))));
-            while (read < wanted && ends.Count > 0)
+            var timeToFirstBatch = TimeSpan.Zero;
+            var availableRecords = endOffsets.Sum(end => end.Value - (startOffsets[end.Key.Partition].Offset ?? 0));
+            using var progress = session.Progress("Reading", Math.Min(maxRecords, availableRecords));
+            while (recordsRead < maxRecords && endOffsets.Count > 0)
             {
                 foreach (var record in await consumer.NextBatchAsync(session.Stopped).ConfigureAwait(false))
                 {
-                    read++;
+                    recordsRead++;
                     bytes += (record.Key?.Length ?? 0) + (record.Value?.Length ?? 0);
                 }
 
-                connected = connected == TimeSpan.Zero ? Stopwatch.GetElapsedTime(start) : connected;
-                progress.Report(read);
-                foreach (var partition in ends.Keys.Where(partition => consumer.Position(partition) >= ends[partition]).ToList())
+                if (timeToFirstBatch == TimeSpan.Zero)
                 {
-                    ends.Remove(partition);
+                    timeToFirstBatch = Stopwatch.GetElapsedTime(start);
+                }
+
+                progress.Report(recordsRead);
+                foreach (var partition in endOffsets.Keys.Where(partition => consumer.Position(partition) >= endOffsets[partition]).ToList())
+                {
+                    endOffsets.Remove(partition);
                 }
             }
 
             progress.Dispose();
             var elapsed = Stopwatch.GetElapsedTime(start);
             var megabytes = bytes / Megabyte;
-            var fetching = elapsed - connected;
+            var fetchTime = elapsed - timeToFirstBatch;
             if (!session.Output.IsJson)
             {
                 session.Terminal.Output.WriteLine(
@@ -115,13 +143,20 @@ internal static class BenchCommands
                         + "fetch.MB.sec, fetch.nMsg.sec");
             }
 
+            var line = string.Create(
+                CultureInfo.InvariantCulture,
+                $"{startTime:yyyy-MM-dd HH:mm:ss:fff}, {startTime + elapsed:yyyy-MM-dd HH:mm:ss:fff}, "
+                    + $"{megabytes:0.0000}, {megabytes / elapsed.TotalSeconds:0.0000}, "
+                    + $"{recordsRead}, {recordsRead / elapsed.TotalSeconds:0.0000}, "
+                    + $"{timeToFirstBatch.TotalMilliseconds:0}, {fetchTime.TotalMilliseconds:0}, "
+                    + $"{megabytes / fetchTime.TotalSeconds:0.0000}, {recordsRead / fetchTime.TotalSeconds:0.0000}");
             session.Output.Done(
-                Format($"{begun:yyyy-MM-dd HH:mm:ss:fff}, {begun + elapsed:yyyy-MM-dd HH:mm:ss:fff}, {megabytes:0.0000}, {megabytes / elapsed.TotalSeconds:0.0000}, {read}, {read / elapsed.TotalSeconds:0.0000}, {connected.TotalMilliseconds:0}, {fetching.TotalMilliseconds:0}, {megabytes / fetching.TotalSeconds:0.0000}, {read / fetching.TotalSeconds:0.0000}"),
-                ("records", read),
+                line,
+                ("records", recordsRead),
                 ("seconds", elapsed.TotalSeconds),
-                ("records per second", read / elapsed.TotalSeconds),
+                ("records per second", recordsRead / elapsed.TotalSeconds),
                 ("megabytes per second", megabytes / elapsed.TotalSeconds),
-                ("first record after ms", connected.TotalMilliseconds));
+                ("first record after ms", timeToFirstBatch.TotalMilliseconds));
         }, "Prints what kafka-consumer-perf-test prints; its time of rebalancing is the time until the first records here.")
         { topic, records, settings };
     }
@@ -137,38 +172,38 @@ internal static class BenchCommands
             var name = session.Get(topic);
             var total = Positive(session, records);
             var values = Payloads.Make(Positive(session, size));
-            var chosen = session.Settings.With(Options.Assignments(session.Get(settings)!));
+            var clientSettings = session.Settings.With(Options.Assignments(session.Get(settings)!));
             var ends = await session.Admin.ListOffsetsAsync(name, OffsetSpec.Latest).ConfigureAwait(false);
-            await using var producer = session.Client.CreateProducer(chosen.Producer with { Linger = TimeSpan.Zero });
-            await using var consumer = session.Client.CreateConsumer<byte[], byte[]>(options: chosen.Consumer);
+            await using var producer = session.Client.CreateProducer(clientSettings.Producer with { Linger = TimeSpan.Zero });
+            await using var consumer = session.Client.CreateConsumer<byte[], byte[]>(options: clientSettings.Consumer);
             consumer.Assign(ends.ToDictionary(end => new TopicPartition(name, end.Key), end => end.Value.Offset ?? 0));
             await SendAndReadAsync(producer, consumer, name, values[0], session.Stopped).ConfigureAwait(false);
             var latencies = new Latencies(total);
             using var progress = session.Progress("Measuring", total);
             for (long i = 0; i < total; i++)
             {
-                var begun = Stopwatch.GetTimestamp();
+                var sentAt = Stopwatch.GetTimestamp();
                 await SendAndReadAsync(producer, consumer, name, values[i % values.Length], session.Stopped).ConfigureAwait(false);
-                latencies.Add(begun);
+                latencies.Add(sentAt);
                 progress.Report(i + 1);
             }
 
             progress.Dispose();
-            var sum = latencies.Total();
-            var at = latencies.Percentiles(0.5, 0.99, 0.999);
+            var summary = latencies.Total();
+            var percentiles = latencies.Percentiles(0.5, 0.99, 0.999);
             if (!session.Output.IsJson)
             {
-                session.Terminal.Output.WriteLine(Format($"Avg latency: {sum.AverageMs:0.0000} ms"));
+                session.Terminal.Output.WriteLine(Format($"Avg latency: {summary.AverageMs:0.0000} ms"));
             }
 
             session.Output.Done(
-                Format($"Percentiles: 50th = {Math.Floor(at[0])}, 99th = {Math.Floor(at[1])}, 99.9th = {Math.Floor(at[2])}"),
-                ("records", sum.Records),
-                ("average ms", sum.AverageMs),
-                ("max ms", sum.MaxMs),
-                ("p50 ms", at[0]),
-                ("p99 ms", at[1]),
-                ("p999 ms", at[2]));
+                Format($"Percentiles: 50th = {Math.Floor(percentiles[0])}, 99th = {Math.Floor(percentiles[1])}, 99.9th = {Math.Floor(percentiles[2])}"),
+                ("records", summary.Records),
+                ("average ms", summary.AverageMs),
+                ("max ms", summary.MaxMs),
+                ("p50 ms", percentiles[0]),
+                ("p99 ms", percentiles[1]),
+                ("p999 ms", percentiles[2]));
         }, "One record at a time. Prints what kafka-e2e-latency prints, with whole milliseconds; --output json has fractions. "
             + "No other producer may write to the topic meanwhile.")
         { topic, records, size, settings };
@@ -186,8 +221,8 @@ internal static class BenchCommands
         }
     }
 
-    private static Option<long> Records(long otherwise) =>
-        new("--records", "-n") { HelpName = "N", Description = $"how many to send  (default: {otherwise})", DefaultValueFactory = _ => otherwise };
+    private static Option<long> Records(long defaultCount) =>
+        new("--records", "-n") { HelpName = "N", Description = $"how many to send  (default: {defaultCount})", DefaultValueFactory = _ => defaultCount };
 
     private static Option<int> Size() =>
         new("--size") { HelpName = "BYTES", Description = "of a record's value  (default: 1024)", DefaultValueFactory = _ => 1024 };

@@ -16,9 +16,18 @@ public sealed class Pacer(TimeProvider clock, double? rate, Action<TimeSpan> sle
     /// <returns>The timestamp at which the record is due, which may be in the past.</returns>
     public long Next()
     {
-        if (rate is not { } perSecond) return clock.GetTimestamp();
-        var due = _start + (long)(_asked++ / perSecond * clock.TimestampFrequency);
-        for (var now = clock.GetTimestamp(); now < due; now = clock.GetTimestamp()) sleep(clock.GetElapsedTime(now, due));
+        if (rate is not { } perSecond)
+        {
+            return clock.GetTimestamp();
+        }
+
+        var due = _start + (long)(_asked / perSecond * clock.TimestampFrequency);
+        _asked++;
+        for (var now = clock.GetTimestamp(); now < due; now = clock.GetTimestamp())
+        {
+            sleep(clock.GetElapsedTime(now, due));
+        }
+
         return due;
     }
 }

@@ -37,18 +37,18 @@ public static class Payloads
     private static byte[] Value(int bytes, Random random)
     {
         var value = new byte[bytes];
-        for (var at = 0; at < bytes;)
+        for (var position = 0; position < bytes;)
         {
-            at += Copy(Words[random.Next(Words.Length)], value, at);
-            for (var digit = random.Next(4, 12); digit > 0 && at < bytes; digit--) value[at++] = (byte)('0' + random.Next(10));
+            position += Copy(Words[random.Next(Words.Length)], value, position);
+            for (var digit = random.Next(4, 12); digit > 0 && position < bytes; digit--) value[position++] = (byte)('0' + random.Next(10));
         }
         return value;
     }
 
-    private static int Copy(ReadOnlySpan<byte> word, Span<byte> value, int at)
+    private static int Copy(ReadOnlySpan<byte> word, Span<byte> value, int position)
     {
-        var length = Math.Min(word.Length, value.Length - at);
-        word[..length].CopyTo(value[at..]);
+        var length = Math.Min(word.Length, value.Length - position);
+        word[..length].CopyTo(value[position..]);
         return length;
     }
 }

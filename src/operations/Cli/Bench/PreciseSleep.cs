@@ -13,7 +13,12 @@ public static partial class PreciseSleep
             Thread.Sleep(TimeSpan.FromMilliseconds(Math.Ceiling(time.TotalMilliseconds)));
             return;
         }
-        var request = new TimeSpec { Seconds = time.Ticks / TimeSpan.TicksPerSecond, Nanoseconds = time.Ticks % TimeSpan.TicksPerSecond * 100 };
+
+        var request = new TimeSpec
+        {
+            Seconds = time.Ticks / TimeSpan.TicksPerSecond,
+            Nanoseconds = time.Ticks % TimeSpan.TicksPerSecond * TimeSpan.NanosecondsPerTick,
+        };
         // A signal may end the sleep early. The caller checks the clock again.
         _ = NanoSleep(request, 0);
     }

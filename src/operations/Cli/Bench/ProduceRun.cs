@@ -17,6 +17,8 @@ internal sealed class ProduceRun(Producer producer, string topic, byte[][] value
     {
         await Task.Factory.StartNew(() => Send(records, rate, stop), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default)
             .ConfigureAwait(false);
+
+        // Taking all slots waits for the records that are still in flight.
         for (var i = 0; i < MaxInFlight; i++)
         {
             await _free.WaitAsync(stop).ConfigureAwait(false);

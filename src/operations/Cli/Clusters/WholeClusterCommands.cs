@@ -25,33 +25,33 @@ internal static class WholeClusterCommands
             session.Warn(["Whether disks are full or damaged is unknown: that needs Describe and DescribeConfigs on the cluster."]);
         }
 
-        // The brokers work all the same, so this leaves the exit code to the states.
+        // Overdue schedules do not affect the exit code, because the brokers still work.
         session.Warn(new OverdueSchedules().Check(health.Facts).Select(finding => $"{finding}"));
         session.Output.Details(
             ("cluster", cluster.ClusterId),
             ("healthy", health.IsHealthy),
             ("brokers", cluster.Brokers.Count),
-            ("silent brokers", BrokersWith(SymptomKind.Silent)),
-            ("failed directories", DirectoriesWith(SymptomKind.FailedDirectory)),
+            ("silent brokers", FindBrokersWith(SymptomKind.Silent)),
+            ("failed directories", FindDirectoriesWith(SymptomKind.FailedDirectory)),
             ("partitions", cluster.Partitions),
-            ("without leader", FromMetadata(cluster.WithoutLeader)),
-            ("lack replicas", FromMetadata(cluster.UnderReplicated)),
-            ("damaged partitions", PartitionsWith(SymptomKind.Damaged)),
-            ("unknown partitions", PartitionsWith(SymptomKind.Unknown)),
-            ("full directories", DirectoriesWith(SymptomKind.DiskFull)),
-            ("brokers without quorum", BrokersWith(SymptomKind.NoQuorum)),
+            ("without leader", FormatMetadataCount(cluster.WithoutLeader)),
+            ("lack replicas", FormatMetadataCount(cluster.UnderReplicated)),
+            ("damaged partitions", CountPartitionsWith(SymptomKind.Damaged)),
+            ("unknown partitions", CountPartitionsWith(SymptomKind.Unknown)),
+            ("full directories", FindDirectoriesWith(SymptomKind.DiskFull)),
+            ("brokers without quorum", FindBrokersWith(SymptomKind.NoQuorum)),
             ("checked", health.Facts.At));
         return health.IsHealthy ? ExitCodes.Success : ExitCodes.Failure;
 
         // A number stays a number in JSON.
-        object FromMetadata(int count) => health.Facts.IsMetadataConfirmed || session.Output.IsJson ? count : HealthText.Unknown;
+        object FormatMetadataCount(int count) => health.Facts.IsMetadataConfirmed || session.Output.IsJson ? count : HealthText.Unknown;
 
-        IEnumerable<int?> BrokersWith(SymptomKind kind) => health.SymptomsOf(kind).Select(symptom => symptom.Broker);
+        IEnumerable<int?> FindBrokersWith(SymptomKind kind) => health.SymptomsOf(kind).Select(symptom => symptom.Broker);
 
-        IEnumerable<string> DirectoriesWith(SymptomKind kind) =>
+        IEnumerable<string> FindDirectoriesWith(SymptomKind kind) =>
             health.SymptomsOf(kind).Where(symptom => symptom.Directory is not null).Select(symptom => $"{symptom.Broker}:{symptom.Directory}");
 
-        int PartitionsWith(SymptomKind kind) => new HealthState(health.SymptomsOf(kind)).Symptoms.Sum(symptom => symptom.Partitions);
+        int CountPartitionsWith(SymptomKind kind) => new HealthState(health.SymptomsOf(kind)).Symptoms.Sum(symptom => symptom.Partitions);
     }, "Ends with 1 if they are not, or if that cannot be confirmed. 'milena topic list --unhealthy' names the topics. "
         + "'milena doctor' says what to do, and also checks connectors and queries.");
 
@@ -77,7 +77,8 @@ internal static class WholeClusterCommands
         var yes = Options.Yes();
         return new ClusterCommand("forget", "forget a broker that does not come back", async session =>
         {
-            if ((await session.Admin.DescribeClusterAsync().ConfigureAwait(false)).Brokers.Any(description => description.Id == session.Get(broker)))
+            var cluster = await session.Admin.DescribeClusterAsync().ConfigureAwait(false);
+            if (cluster.Brokers.Any(description => description.Id == session.Get(broker)))
             {
                 // Refuse a running broker: it would continue outside the cluster, and its partitions would lose their leader.
                 throw new CommandException($"Broker {session.Get(broker)} is running. Stop it first.", ExitCodes.Failure);
@@ -104,29 +105,37 @@ internal static class WholeClusterCommands
     private static ClusterCommand Upgrade()
     {
         var levels = new Argument<string[]>("FEATURE=LEVEL") { Arity = ArgumentArity.OneOrMore };
-        var down = new Option<bool>("--downgrade") { Description = "also to lower levels, where no metadata is lost by it" };
+        var downgrade = new Option<bool>("--downgrade") { Description = "also to lower levels, where no metadata is lost by it" };
         var dryRun = Options.DryRun();
         return new ClusterCommand("upgrade", "have the cluster agree on other levels of features", async session =>
         {
-            var wanted = Options.Assignments(session.Get(levels)).ToDictionary(
-                assignment => assignment.Key,
-                assignment =>
-                    short.TryParse(assignment.Value, out var level)
-                        ? level
-                        : throw new CommandException($"A level is a number, such as metadata.version=27, not '{assignment.Value}'."));
-            await session.Admin.UpdateFeaturesAsync(
-                wanted, session.Get(down) ? FeatureChange.SafeDowngrade : FeatureChange.UpgradeOnly, session.Get(dryRun)).ConfigureAwait(false);
+            var newLevels = Options.Assignments(session.Get(levels))
+                .ToDictionary(assignment => assignment.Key, assignment => ParseFeatureLevel(assignment.Value));
+            var change = session.Get(downgrade) ? FeatureChange.SafeDowngrade : FeatureChange.UpgradeOnly;
+            await session.Admin.UpdateFeaturesAsync(newLevels, change, session.Get(dryRun)).ConfigureAwait(false);
+
+            var verb = session.Get(dryRun) ? "could agree" : "has agreed";
+            var levelsText = string.Join(", ", newLevels.Select(pair => $"{pair.Key}={pair.Value}"));
             session.Output.Done(
-                $"The cluster {(session.Get(dryRun) ? "could agree" : "has agreed")} on "
-                    + $"{string.Join(", ", wanted.Select(pair => $"{pair.Key}={pair.Value}"))}.",
-                [.. wanted.Select(pair => (pair.Key, (object?)pair.Value))]);
-        }) { levels, down, dryRun };
+                $"The cluster {verb} on {levelsText}.",
+                [.. newLevels.Select(pair => (pair.Key, (object?)pair.Value))]);
+        }) { levels, downgrade, dryRun };
+    }
+
+    private static short ParseFeatureLevel(string text)
+    {
+        if (!short.TryParse(text, out var level))
+        {
+            throw new CommandException($"A level is a number, such as metadata.version=27, not '{text}'.");
+        }
+
+        return level;
     }
 
     private static ClusterCommand Quorum() => new("quorum", "show the nodes that keep the cluster's metadata", async session =>
     {
         var quorum = await session.Admin.DescribeQuorumAsync().ConfigureAwait(false);
-        var end = quorum.Voters.FirstOrDefault(voter => voter.Id == quorum.Leader)?.LogEndOffset;
+        var leaderEndOffset = quorum.Voters.FirstOrDefault(voter => voter.Id == quorum.Leader)?.LogEndOffset;
         session.Output.Details(
             ("leader", quorum.Leader),
             ("epoch", quorum.LeaderEpoch),
@@ -137,7 +146,7 @@ internal static class WholeClusterCommands
                 new("node", entry => entry.Node.Id),
                 new("role", entry => entry.Role),
                 new("end", entry => entry.Node.LogEndOffset),
-                new("lag", entry => end - entry.Node.LogEndOffset),
+                new("lag", entry => leaderEndOffset - entry.Node.LogEndOffset),
                 new("caught up", entry => entry.Node.LastCaughtUp),
                 new("directory", entry => entry.Node.DirectoryId.ToString()))));
     });

@@ -16,60 +16,90 @@ internal sealed partial class Completer(
     public IEnumerable<Suggestion> Complete(string line)
     {
         var words = CommandLineParser.SplitCommandLine(line).Skip(1).ToList();
-        var last = line.Length == 0 || char.IsWhiteSpace(line[^1]) || words.Count == 0 ? "" : words[^1];
-        if (last.Length > 0)
+        var startsNewWord = line.Length == 0 || char.IsWhiteSpace(line[^1]) || words.Count == 0;
+        var partialWord = startsNewWord ? "" : words[^1];
+        if (partialWord.Length > 0)
         {
             words.RemoveAt(words.Count - 1);
         }
 
-        return Find(words, last).Where(found => found.Text.StartsWith(last, StringComparison.Ordinal)).DistinctBy(found => found.Text);
+        return Find(words, partialWord).Where(found => found.Text.StartsWith(partialWord, StringComparison.Ordinal)).DistinctBy(found => found.Text);
     }
 
-    private IEnumerable<Suggestion> Find(List<string> words, string last)
+    private IEnumerable<Suggestion> Find(List<string> words, string partialWord)
     {
+        if (words.Count == 0 && !partialWord.StartsWith('-'))
+        {
+            return first;
+        }
+
         if (words.Count == 0 || words[0].StartsWith('-') || words[0] == start?.Name)
         {
-            return words.Count == 0 && !last.StartsWith('-') ? first : OptionsIn(start);
+            return OptionsIn(start);
         }
 
-        if (others.FirstOrDefault(command => command.Name.Split(' ').SequenceEqual(words.Take(command.Name.Split(' ').Length))) is { } other)
+        foreach (var command in others)
         {
-            return [.. Next(words), .. OptionsIn(other)];
+            var nameWords = command.Name.Split(' ');
+            if (nameWords.SequenceEqual(words.Take(nameWords.Length)))
+            {
+                return [.. Next(words), .. OptionsIn(command)];
+            }
         }
 
-        return groups(words[0]) is { } group ? [.. Next(words), .. FindIn(group, words, last)] : Next(words);
+        if (groups(words[0]) is { } group)
+        {
+            return [.. Next(words), .. FindIn(group, words, partialWord)];
+        }
+
+        return Next(words);
     }
 
-    /// <summary>The next word in the names of commands that read their arguments by themselves.</summary>
-    private IEnumerable<Suggestion> Next(List<string> words) => others
-        .Where(command => command.Name.Split(' ') is var name && name.Length == words.Count + 1 && name.Take(words.Count).SequenceEqual(words))
-        .Select(command => new Suggestion(command.Name.Split(' ')[^1], command.Summary));
+    /// <summary>The next word in the names of commands that parse their own arguments.</summary>
+    private IEnumerable<Suggestion> Next(List<string> words)
+    {
+        foreach (var command in others)
+        {
+            var nameWords = command.Name.Split(' ');
+            if (nameWords.Length == words.Count + 1 && nameWords.Take(words.Count).SequenceEqual(words))
+            {
+                yield return new Suggestion(nameWords[^1], command.Summary);
+            }
+        }
+    }
 
-    private static IEnumerable<Suggestion> OptionsIn(ICommand? command) =>
-        command is null ? [] : OptionLine().Matches(command.Help).Select(match => new Suggestion(match.Groups["name"].Value, ""));
+    private static IEnumerable<Suggestion> OptionsIn(ICommand? command)
+    {
+        if (command is null)
+        {
+            return [];
+        }
 
-    private static IEnumerable<Suggestion> FindIn(Command group, List<string> words, string last)
+        return OptionLine().Matches(command.Help).Select(match => new Suggestion(match.Groups["name"].Value, ""));
+    }
+
+    private static IEnumerable<Suggestion> FindIn(Command group, List<string> words, string partialWord)
     {
         var parsed = group.Parse(words, CommandTree.Parsing);
         var command = parsed.CommandResult.Command;
         var context = parsed.GetCompletionContext();
-        if (command.Options.FirstOrDefault(option => option.Name == words[^1] || option.Aliases.Contains(words[^1])) is { } asked
-            && asked.ValueType != typeof(bool))
+        var precedingOption = command.Options.FirstOrDefault(option => option.Name == words[^1] || option.Aliases.Contains(words[^1]));
+        if (precedingOption is not null && precedingOption.ValueType != typeof(bool))
         {
-            return Of(asked.CompletionSources.SelectMany(source => source(context)));
+            return Of(precedingOption.CompletionSources.SelectMany(source => source(context)));
         }
 
-        if (last.StartsWith('-'))
+        if (partialWord.StartsWith('-'))
         {
             return command.Options.Where(option => !option.Hidden).Select(option => new Suggestion(option.Name, option.Description ?? ""));
         }
 
-        var next = command.Arguments.FirstOrDefault(
+        var nextArgument = command.Arguments.FirstOrDefault(
             argument => (parsed.GetResult(argument)?.Tokens.Count ?? 0) < argument.Arity.MaximumNumberOfValues);
         return
         [
             .. command.Subcommands.Select(subcommand => new Suggestion(subcommand.Name, subcommand.Description ?? "")),
-            .. Of(next?.CompletionSources.SelectMany(source => source(context)) ?? [])
+            .. Of(nextArgument?.CompletionSources.SelectMany(source => source(context)) ?? [])
         ];
     }
 

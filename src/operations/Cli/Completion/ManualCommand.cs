@@ -39,10 +39,12 @@ internal sealed partial class ManualCommand(CommandTree tree) : ICommand
     {
         yield return $".SS {CommandTree.Program} {name}";
         var isInRow = false;
-        foreach (var line in help[help.IndexOf(Usage, StringComparison.Ordinal)..][Usage.Length..].ReplaceLineEndings("\n").Split('\n'))
+        var helpFromUsage = help[help.IndexOf(Usage, StringComparison.Ordinal)..];
+        foreach (var line in helpFromUsage[Usage.Length..].ReplaceLineEndings("\n").Split('\n'))
         {
             var row = Row().Match(line);
-            isInRow = row.Success || (isInRow && line.StartsWith("     ", StringComparison.Ordinal));
+            var continuesRow = isInRow && line.StartsWith("     ", StringComparison.Ordinal);
+            isInRow = row.Success || continuesRow;
             yield return line switch
             {
                 "" => ".PP",

@@ -36,15 +36,20 @@ internal static class ConfigCommands
         return new ClusterCommand("describe", "show settings, what they mean, and where their values come from", async session =>
         {
             var resource = ResourceOf(session.Get(kind), session.Get(name));
-            var wanted = session.Get(keys);
-            var described = await session.Admin.DescribeConfigsAsync([resource], wanted.Length > 0 ? wanted : null, includeDocumentation: true)
+            var selectedKeys = session.Get(keys);
+            var keyFilter = selectedKeys.Length > 0 ? selectedKeys : null;
+            var described = await session.Admin.DescribeConfigsAsync([resource], keyFilter, includeDocumentation: true)
                 .ConfigureAwait(false);
-            var settings = described[resource].Values.Where(setting => wanted.Length > 0 || session.Get(all) || !setting.IsDefault)
+            var includeDefaults = keyFilter is not null || session.Get(all);
+            var settings = described[resource].Values.Where(setting => includeDefaults || !setting.IsDefault)
                 .OrderBy(setting => setting.Name, StringComparer.Ordinal)
                 .ToList();
+            var emptyMessage = keyFilter is null
+                ? "All settings have their defaults. To see them: --all"
+                : $"There is no such setting of {resource}.";
             session.Output.Rows(
                 settings,
-                wanted.Length > 0 ? $"There is no such setting of {resource}." : "All settings have their defaults. To see them: --all",
+                emptyMessage,
                 new("setting", setting => setting.Name),
                 new("value", setting => setting.IsSensitive ? "(secret)" : setting.Value),
                 new("source", setting => SourceOf(setting.Source)),
@@ -63,9 +68,12 @@ internal static class ConfigCommands
             var resource = ResourceOf(session.Get(kind), session.Get(name));
             var values = Options.Assignments(session.Get(settings));
             await AlterAsync(session, resource, [.. values.Select(value => ConfigChange.Set(value.Key, value.Value))], yes).ConfigureAwait(false);
-            var notes = session.Get(kind) == "broker" && !session.Output.IsJson
-                ? await NotesOnEffectAsync(session, resource, [.. values.Keys]).ConfigureAwait(false)
-                : "";
+            var notes = "";
+            if (session.Get(kind) == "broker" && !session.Output.IsJson)
+            {
+                notes = await NotesOnEffectAsync(session, resource, [.. values.Keys]).ConfigureAwait(false);
+            }
+
             session.Output.Done(
                 $"Changed {string.Join(", ", values.Keys)} of {resource}.{notes}", (session.Get(kind), resource.Name), ("changed", values.Keys));
         }, "The others stay as they are.") { kind, name, settings, yes };
@@ -75,7 +83,12 @@ internal static class ConfigCommands
     private static async Task<string> NotesOnEffectAsync(Session session, ConfigResource resource, string[] names)
     {
         var described = await session.Admin.DescribeConfigsAsync([resource], names, includeDocumentation: true).ConfigureAwait(false);
-        return described.Errors.Count > 0 ? "" : string.Concat(described[resource].Values
+        if (described.Errors.Count > 0)
+        {
+            return "";
+        }
+
+        return string.Concat(described[resource].Values
             .Where(setting => setting.Documentation?.StartsWith("No effect", StringComparison.Ordinal) == true)
             .Select(setting => $" {setting.Name}: {setting.Documentation}"));
     }
@@ -121,21 +134,31 @@ internal static class ConfigCommands
         "topic" => ConfigResource.Topic(name),
         "group" => ConfigResource.Group(name),
         "broker" when name == AllBrokers => ConfigResource.AllBrokers,
-        "broker" =>
-            int.TryParse(name, out var id)
-                ? ConfigResource.Broker(id)
-                : throw new CommandException($"A broker's number is expected, or '{AllBrokers}', not '{name}'. 'milena cluster brokers' shows them."),
+        "broker" when int.TryParse(name, out var id) => ConfigResource.Broker(id),
+        "broker" => throw new CommandException($"A broker's number is expected, or '{AllBrokers}', not '{name}'. 'milena cluster brokers' shows them."),
         _ => throw new CommandException($"Settings belong to a topic, a broker or a group, not to '{kind}'."),
     };
 
     /// <summary>
     /// The broker's documentation of the setting. Brokers before 0.4.0 send none; the text then comes from this program's resources.
     /// </summary>
-    private static string? MeaningOf(ConfigEntry setting) => string.IsNullOrWhiteSpace(setting.Documentation)
-        // Most topic settings take their default from a broker setting of the same name with the prefix "log.".
-        ? Meanings.GetString(setting.Name, null)
-            ?? (setting.Name.StartsWith("log.", StringComparison.Ordinal) ? Meanings.GetString(setting.Name[4..], null) : null)
-        : setting.Documentation;
+    private static string? MeaningOf(ConfigEntry setting)
+    {
+        if (!string.IsNullOrWhiteSpace(setting.Documentation))
+        {
+            return setting.Documentation;
+        }
+
+        // Most topic settings take their default from a broker setting of the same name with this prefix.
+        const string BrokerPrefix = "log.";
+        var description = Meanings.GetString(setting.Name, null);
+        if (description is null && setting.Name.StartsWith(BrokerPrefix, StringComparison.Ordinal))
+        {
+            return Meanings.GetString(setting.Name[BrokerPrefix.Length..], null);
+        }
+
+        return description;
+    }
 
     private static string SourceOf(ConfigSource source) => source switch
     {

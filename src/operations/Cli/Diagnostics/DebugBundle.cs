@@ -22,7 +22,7 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
 
     private const int MaxConcurrency = 4;
 
-    /// <summary>Each may have waited for a broker that does not respond.</summary>
+    /// <summary>Limits the runs of a describe command, since each may wait for a broker that does not respond.</summary>
     private const int MaxFailures = 5;
 
     private static readonly JsonSerializerOptions Json = new(JsonSerializerDefaults.Web) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -31,7 +31,7 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
     private readonly ConcurrentQueue<string> _missing = [];
     private readonly Secrets _secrets = new();
 
-    /// <summary>A sentence for each part that could not be had, or only in part.</summary>
+    /// <summary>A sentence for each part that is missing or incomplete.</summary>
     public IReadOnlyList<string> Missing => [.. _missing.Select(_secrets.Hide).Order(StringComparer.Ordinal)];
 
     /// <param name="metrics">The addresses of nodes' metrics.</param>
@@ -73,9 +73,17 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
             () => GetAsync("versions/connect.json", Service.Connect, ""),
             () => PartAsync("sql/catalog.json", CatalogAsync),
             () => GetAsync("versions/sql.json", Service.Sql, "info"),
-            .. metrics.Select((url, at) => (Func<Task>)(() => MetricsAsync(url, at + 1))),
-            .. logs.Select((path, at) => (Func<Task>)(() => PartAsync($"logs/{at + 1}-{Path.GetFileName(path)}", () => TailAsync(path)))),
         ];
+        foreach (var (index, url) in metrics.Index())
+        {
+            parts.Add(() => MetricsAsync(url, index + 1));
+        }
+
+        foreach (var (index, path) in logs.Index())
+        {
+            parts.Add(() => PartAsync($"logs/{index + 1}-{Path.GetFileName(path)}", () => TailAsync(path)));
+        }
+
         await Parallel.ForEachAsync(parts, new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrency }, async (part, _) => await part());
     }
 
@@ -86,9 +94,15 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
         foreach (var (name, text) in _parts.OrderBy(part => part.Key, StringComparer.Ordinal))
         {
             using var entry = new StreamWriter(zip.CreateEntry(name).Open());
-            entry.Write(Path.GetExtension(name) is ".json" or ".jsonl" && !name.StartsWith("logs/", StringComparison.Ordinal)
-                ? string.Concat(Objects(text).Select(node => $"{Hidden(node)?.ToJsonString(Json)}\n"))
-                : _secrets.Hide(text));
+            var isJson = Path.GetExtension(name) is ".json" or ".jsonl" && !name.StartsWith("logs/", StringComparison.Ordinal);
+            if (isJson)
+            {
+                entry.Write(string.Concat(Objects(text).Select(node => $"{Hidden(node)?.ToJsonString(Json)}\n")));
+            }
+            else
+            {
+                entry.Write(_secrets.Hide(text));
+            }
         }
     }
 
@@ -101,30 +115,46 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
         using var reader = new StreamReader(new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete));
         var blocks = new Queue<string>();
         var buffer = new char[1 << 16];
-        var isCut = false;
+        var isTruncated = false;
         while (await reader.ReadBlockAsync(buffer) is > 0 and var count)
         {
             blocks.Enqueue(new string(buffer, 0, count));
-            isCut |= blocks.Count > MaxLogCharacters / buffer.Length && blocks.TryDequeue(out _);
+            if (blocks.Count > MaxLogCharacters / buffer.Length)
+            {
+                blocks.Dequeue();
+                isTruncated = true;
+            }
         }
 
-        // The rest of a line that was cut could be the rest of a secret.
         var text = string.Concat(blocks);
-        return isCut ? $"(earlier lines are left out)\n{text[(text.IndexOf('\n') is >= 0 and var end ? end + 1 : text.Length)..]}" : text;
+        if (!isTruncated)
+        {
+            return text;
+        }
+
+        // Drop the partial first line: it could hold the rest of a secret.
+        var firstLineEnd = text.IndexOf('\n');
+        var wholeLines = firstLineEnd >= 0 ? text[(firstLineEnd + 1)..] : "";
+        return $"(earlier lines are left out)\n{wholeLines}";
     }
 
-    /// <summary>Hides secrets within each string, where escapes do not disguise them, and the values of settings with telling names.</summary>
+    /// <summary>Redacts secrets in each unescaped string, and the values of settings whose names indicate a secret.</summary>
     private JsonNode? Hidden(JsonNode? node) => node switch
     {
-        JsonObject members => new JsonObject(members.Select(member => KeyValuePair.Create(
-            member.Key,
-            member is { Key: "value", Value: { } value } && members["setting"] is { } name && Secrets.IsSecret($"{name}", $"{value}")
-                ? Secrets.Hidden
-                : Hidden(member.Value)))),
+        JsonObject members =>
+            new JsonObject(members.Select(member => KeyValuePair.Create(member.Key, RedactMember(members, member)))),
         JsonArray items => new JsonArray([.. items.Select(Hidden)]),
         JsonValue value when value.TryGetValue<string>(out var text) => _secrets.Hide(text),
         _ => node?.DeepClone(),
     };
+
+    private JsonNode? RedactMember(JsonObject parent, KeyValuePair<string, JsonNode?> member)
+    {
+        var isSecretSetting = member is { Key: "value", Value: { } value }
+            && parent["setting"] is { } name
+            && Secrets.IsSecret($"{name}", $"{value}");
+        return isSecretSetting ? Secrets.Hidden : Hidden(member.Value);
+    }
 
     private async Task BrokersAsync()
     {
@@ -136,11 +166,14 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
 
     private async Task ListAndDescribeAsync(string kind, params string[] options)
     {
-        var names = (await CommandAsync($"{kind}s/list.jsonl", [kind, "list", .. options])).Select(node => $"{node?[kind]}").ToList();
-        // The command ends at the first name that fails, such as one that was deleted meanwhile. Go on behind it.
-        for (var (done, runs) = (0, 0); done < names.Count && runs < MaxFailures; runs++)
+        var listed = await CommandAsync($"{kind}s/list.jsonl", [kind, "list", .. options]);
+        var names = listed.Select(node => $"{node?[kind]}").ToList();
+        var done = 0;
+        for (var runs = 0; done < names.Count && runs < MaxFailures; runs++)
         {
-            done += (await CommandAsync($"{kind}s/details.jsonl", [kind, "describe", "--", .. names[done..]])).Count + 1;
+            var described = await CommandAsync($"{kind}s/details.jsonl", [kind, "describe", "--", .. names[done..]]);
+            // The command ends at the first name that fails, such as one that was deleted meanwhile. Skip that name.
+            done += described.Count + 1;
             if (done < names.Count && runs + 1 == MaxFailures)
             {
                 _missing.Enqueue($"{kind}s/details.jsonl: After {MaxFailures} failures, the last {names.Count - done} are left out.");
@@ -153,9 +186,9 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
     {
         using var output = new StringWriter { NewLine = "\n" };
         using var errors = new StringWriter();
-        var options = words.TakeWhile(word => word != "--").Count();
+        var optionsEnd = words.TakeWhile(word => word != "--").Count();
         var exitCode = await new CommandTree([]).RunAsync(
-            [.. words[..options], .. shared, "--output", "json", .. words[options..]], new Terminal(output, errors));
+            [.. words[..optionsEnd], .. shared, "--output", "json", .. words[optionsEnd..]], new Terminal(output, errors));
         // The exit code 1 without an error is a response, such as that the cluster is not healthy.
         if (exitCode != ExitCodes.Success && errors.ToString().Trim() is { Length: > 0 } error)
         {
@@ -184,14 +217,19 @@ internal sealed class DebugBundle(IReadOnlyList<string> shared, ServiceConnectio
         return JsonSerializer.Serialize(await SqlCatalog.LoadAsync(sql), Json);
     }
 
-    private Task GetAsync(string name, Service service, string path) => PartAsync(
-        name, async () => JsonNode.Parse(await services.Of(service).GetStringAsync(new Uri(path, UriKind.Relative)))?.ToJsonString() ?? "null");
+    private Task GetAsync(string name, Service service, string path) => PartAsync(name, async () =>
+    {
+        var json = await services.Of(service).GetStringAsync(new Uri(path, UriKind.Relative));
+        return JsonNode.Parse(json)?.ToJsonString() ?? "null";
+    });
 
     /// <summary>These ports take no login, so the user's is not sent there.</summary>
     private Task MetricsAsync(string url, int number) => PartAsync($"metrics/{number}.txt", async () =>
     {
         using var http = ServiceConnections.Open(url, "--metrics", ClientSettings.None);
-        var page = http.BaseAddress!.AbsolutePath == "/" ? new Uri(http.BaseAddress, "metrics") : new Uri(http.BaseAddress.AbsoluteUri.TrimEnd('/'));
+        var address = http.BaseAddress!;
+        var hasPath = address.AbsolutePath != "/";
+        var page = hasPath ? new Uri(address.AbsoluteUri.TrimEnd('/')) : new Uri(address, "metrics");
         return $"# {page}\n{await http.GetStringAsync(page)}";
     });
 

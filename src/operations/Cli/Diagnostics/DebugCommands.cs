@@ -34,9 +34,14 @@ internal static class DebugCommands
         return new ClusterCommand("bundle", "write the state, settings, metrics and logs of a cluster into one zip file", async session =>
         {
             var path = session.Get(file) ?? string.Create(CultureInfo.InvariantCulture, $"milena-bundle-{DateTime.UtcNow:yyyyMMdd-HHmmss}.zip");
-            string[] shared = ["--server", session.Server, .. session.ConfigFile is { } config ? ["--config", config] : Array.Empty<string>()];
+            List<string> connectionArguments = ["--server", session.Server];
+            if (session.ConfigFile is { } config)
+            {
+                connectionArguments.AddRange(["--config", config]);
+            }
+
             using var connections = services.Open(session);
-            var bundle = new DebugBundle(shared, connections);
+            var bundle = new DebugBundle(connectionArguments, connections);
             try
             {
                 // Open it first: a wrong path should not show only after all the waiting.

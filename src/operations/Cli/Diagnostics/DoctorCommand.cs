@@ -20,9 +20,15 @@ internal static class DoctorCommand
         return new ClusterCommand("doctor", "tell what endangers a cluster and its machine, and what to do", async session =>
         {
             var output = session.Get(json) ? new Output(session.Terminal.Output, isJson: true) : session.Output;
-            var machine = session.Get(data) is not null || IsHere(session.Server) ? Read(session.Get(data)) : null;
-            var (facts, silence) = await ReadAsync(session, machine).ConfigureAwait(false);
-            IReadOnlyList<Finding> findings = [.. silence is null ? [] : new[] { silence }, .. Checks.Check(facts)];
+            var inspectsMachine = session.Get(data) is not null || IsHere(session.Server);
+            var machine = inspectsMachine ? Read(session.Get(data)) : null;
+            var (facts, connectionFailure) = await ReadAsync(session, machine).ConfigureAwait(false);
+            List<Finding> findings = [.. Checks.Check(facts)];
+            if (connectionFailure is not null)
+            {
+                findings.Insert(0, connectionFailure);
+            }
+
             foreach (var finding in findings)
             {
                 output.Done($"{finding}", ("danger", finding.DangerName), ("problem", finding.Problem), ("remedy", finding.Remedy));
@@ -33,19 +39,22 @@ internal static class DoctorCommand
                 output.Done("Nothing is wrong.");
             }
 
-            return silence is not null ? ExitCodes.Unreachable
-                : findings.Any(finding => finding.Danger == Danger.Serious) ? ExitCodes.Failure
-                : ExitCodes.Success;
+            if (connectionFailure is not null)
+            {
+                return ExitCodes.Unreachable;
+            }
+
+            return findings.Any(finding => finding.Danger == Danger.Serious) ? ExitCodes.Failure : ExitCodes.Success;
         }, "The greatest danger comes first. Ends with 1 if something is serious. It changes nothing, "
             + "and looks at the machine if the server is on it, or --data is given.")
         { data, json };
     }
 
-    private static MachineFacts Read(string? data)
+    private static MachineFacts Read(string? dataDirectory)
     {
         try
         {
-            return MachineReader.Read(data);
+            return MachineReader.Read(dataDirectory);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -63,10 +72,10 @@ internal static class DoctorCommand
 
         // Use a separate client, because the session's client ends the command when no broker responds.
         var unreachable = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var contact = new BootstrapTransport(session.Server, session.Settings.Security, unreachable, new WaitIndicator(session.Terminal));
-        await using var client = MilenaClient.Connect(contact, session.Server, session.Settings.Client);
+        var transport = new BootstrapTransport(session.Server, session.Settings.Security, unreachable, new WaitIndicator(session.Terminal));
+        await using var client = MilenaClient.Connect(transport, session.Server, session.Settings.Client);
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(session.Stopped);
-        var reader = new FactsReader(client, session.Settings.Security) { Health = new(client.Admin, contact.WhenUnreachable) };
+        var reader = new FactsReader(client, session.Settings.Security) { Health = new(client.Admin, transport.WhenUnreachable) };
         var reading = reader.ReadAsync(machine, stop.Token);
         if (await Task.WhenAny(reading, unreachable.Task).ConfigureAwait(false) == reading)
         {
@@ -80,7 +89,17 @@ internal static class DoctorCommand
     }
 
     private static bool IsHere(string server) =>
-        server.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).All(address =>
-            address[..Math.Max(0, address.LastIndexOf(':'))].Trim('[', ']') is var host
-                && (host == "localhost" || (IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip))));
+        server.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).All(IsLoopback);
+
+    private static bool IsLoopback(string address)
+    {
+        var hostLength = Math.Max(0, address.LastIndexOf(':'));
+        var host = address[..hostLength].Trim('[', ']');
+        if (host == "localhost")
+        {
+            return true;
+        }
+
+        return IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip);
+    }
 }

@@ -16,9 +16,15 @@ internal static class HealthText
         state.Worst == SymptomKind.FailedDirectory ? nameof(ErrorCode.KafkaStorageError) : Of(state.Worst);
 
     /// <summary>With the number of partitions that have each symptom.</summary>
-    public static string OfTopic(HealthState state) => state.Worst is null or SymptomKind.Unknown
-        ? Of(state.Worst)
-        : string.Join(", ", state.Symptoms.Select(symptom => $"{symptom.Partitions} {Of(symptom.Kind)}"));
+    public static string OfTopic(HealthState state)
+    {
+        if (state.Worst is null or SymptomKind.Unknown)
+        {
+            return Of(state.Worst);
+        }
+
+        return string.Join(", ", state.Symptoms.Select(symptom => $"{symptom.Partitions} {Of(symptom.Kind)}"));
+    }
 
     private static string Of(SymptomKind? kind) => kind switch
     {

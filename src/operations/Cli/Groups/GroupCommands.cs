@@ -27,10 +27,18 @@ internal static class GroupCommands
         return new ClusterCommand("list", "list groups with their lag", async session =>
         {
             var query = new GroupQuery { Text = session.Get(text) ?? "", State = session.Get(state), Type = session.Get(type), Take = int.MaxValue };
-            query = session.Get(byLag) ? query with { Order = GroupOrder.Lag, IsDescending = true } : query;
+            if (session.Get(byLag))
+            {
+                query = query with { Order = GroupOrder.Lag, IsDescending = true };
+            }
+
             var page = await session.Client.FindGroupsAsync(query).ConfigureAwait(false);
             var groups = page.Groups;
-            session.Warn(page.Problem is null ? [] : [page.Problem]);
+            if (page.Problem is not null)
+            {
+                session.Warn([page.Problem]);
+            }
+
             session.Output.Rows(
                 groups,
                 await session.DescribeEmptyAsync(AclResourceType.Group, groups.Count, "There are no such groups.").ConfigureAwait(false),
@@ -91,8 +99,8 @@ internal static class GroupCommands
         return new ClusterCommand("delete", "delete groups and their offsets", async session =>
         {
             var groups = session.Get(names).Distinct().ToList();
-            var some = session.Get(topics)!;
-            if (some.Length == 0)
+            var selectedTopics = session.Get(topics)!;
+            if (selectedTopics.Length == 0)
             {
                 (await session.Admin.DescribeGroupsAsync(groups).ConfigureAwait(false)).ThrowIfFailed();
                 session.Confirm(yes, $"This deletes {Quote(groups)}: their consumers lose their offsets.");
@@ -102,16 +110,16 @@ internal static class GroupCommands
                 return;
             }
 
-            session.Confirm(yes, $"This deletes the offsets of {Quote(groups)} in {Quote(some)}.");
+            session.Confirm(yes, $"This deletes the offsets of {Quote(groups)} in {Quote(selectedTopics)}.");
             foreach (var group in groups)
             {
                 var described = await session.Admin.DescribeGroupAsync(group).ConfigureAwait(false);
-                foreach (var topic in some)
+                foreach (var topic in selectedTopics)
                 {
                     await session.Admin.ForgetTopicAsync(described, topic).ConfigureAwait(false);
                 }
 
-                session.Output.Done($"Deleted the offsets of the group '{group}' in {Quote(some)}.", ("group", group), ("topics", some));
+                session.Output.Done($"Deleted the offsets of the group '{group}' in {Quote(selectedTopics)}.", ("group", group), ("topics", selectedTopics));
             }
         }, "They must have no members.") { names, topics, yes };
     }

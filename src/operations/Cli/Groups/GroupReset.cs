@@ -31,8 +31,9 @@ internal static class GroupReset
         return new ClusterCommand("reset", "reset the offsets of a group", async session =>
         {
             var target = TargetOf(session.Get(to)!, DateTimeOffset.UtcNow);
-            ResetScope[] some = [.. session.Get(scopes)!.Select(PartitionText.Parse)];
-            var plan = await session.Client.PlanResetAsync(session.Get(name), target, some.Length > 0 ? some : null).ConfigureAwait(false);
+            ResetScope[] selectedScopes = [.. session.Get(scopes)!.Select(PartitionText.Parse)];
+            var scopeFilter = selectedScopes.Length > 0 ? selectedScopes : null;
+            var plan = await session.Client.PlanResetAsync(session.Get(name), target, scopeFilter).ConfigureAwait(false);
             session.Output.Rows(
                 plan.Steps,
                 "",

@@ -35,7 +35,7 @@ internal sealed class DeviceFlow(OidcClient client, TextWriter screen, Func<Time
         var url = device["verification_uri_complete"] ?? device["verification_url"] ?? device.Required("verification_uri");
         screen.WriteLine(SafeText.Line($"Open {url} and confirm the code {device.Required("user_code")}"));
         var interval = TimeSpan.FromSeconds(Math.Clamp((device.Seconds("interval") ?? Step).TotalSeconds, 1, 60));
-        for (var left = device.Seconds("expires_in") ?? UnknownLifetime; left > TimeSpan.Zero; left -= interval)
+        for (var timeLeft = device.Seconds("expires_in") ?? UnknownLifetime; timeLeft > TimeSpan.Zero; timeLeft -= interval)
         {
             await wait(interval, cancellation).ConfigureAwait(false);
             try
@@ -44,7 +44,10 @@ internal sealed class DeviceFlow(OidcClient client, TextWriter screen, Func<Time
             }
             catch (OidcException e) when (e.Error is "authorization_pending" or "slow_down")
             {
-                interval += e.Error == "slow_down" ? Step : TimeSpan.Zero;
+                if (e.Error == "slow_down")
+                {
+                    interval += Step;
+                }
             }
             catch (OidcException e) when (e.Error is null)
             {

@@ -28,13 +28,13 @@ internal static class LoginCommands
         return new ClusterCommand("logout", LogoutSummary, session => LogOutAsync(session, session.Get(all))) { all };
     }
 
-    private static async Task LogInAsync(Session session, SavedLogin wanted)
+    private static async Task LogInAsync(Session session, SavedLogin pendingLogin)
     {
         try
         {
-            var flow = new DeviceFlow(wanted.CreateClient(), session.Terminal.Errors, Task.Delay);
-            var tokens = await flow.RunAsync(wanted.Scopes, session.Stopped).ConfigureAwait(false);
-            var login = wanted.With(tokens, TimeProvider.System.GetUtcNow());
+            var flow = new DeviceFlow(pendingLogin.CreateClient(), session.Terminal.Errors, Task.Delay);
+            var tokens = await flow.RunAsync(pendingLogin.Scopes, session.Stopped).ConfigureAwait(false);
+            var login = pendingLogin.With(tokens, TimeProvider.System.GetUtcNow());
             await VerifyAsync(session, login).ConfigureAwait(false);
             await LoginStore.OfUser.SaveAsync(login).ConfigureAwait(false);
             if (login.RefreshToken is null)
@@ -45,8 +45,9 @@ internal static class LoginCommands
             var claims = SavedLogin.ClaimsOf(tokens["id_token"] ?? login.Token);
             var account = claims?["preferred_username"] ?? claims?["email"] ?? claims?["sub"];
             var addresses = string.Join(", ", login.Brokers.Concat(login.Services.Select(service => service.AbsoluteUri)));
+            var asAccount = account is null ? "" : $" as {account}";
             session.Output.Done(
-                SafeText.Line($"Logged in{(account is null ? "" : $" as {account}")} for {addresses}"), ("account", account), ("server", $"{login}"));
+                SafeText.Line($"Logged in{asAccount} for {addresses}"), ("account", account), ("server", $"{login}"));
         }
         catch (OidcException e)
         {
@@ -70,10 +71,8 @@ internal static class LoginCommands
             }
             catch (LoginRefusedException e)
             {
-                var facts = SavedLogin.ClaimsOf(login.Token) is { } claims
-                    ? $"The token has the issuer {claims["iss"]} and the audience {claims["aud"] ?? "(none)"}."
-                    : "The provider's access token is opaque. Try --token-type id.";
-                throw new CommandException($"{login.CreateClient().Hide(e.Message, login.Token)}\n{facts}", ExitCodes.Unreachable);
+                var hint = DescribeRejectedToken(login.Token);
+                throw new CommandException($"{login.CreateClient().Hide(e.Message, login.Token)}\n{hint}", ExitCodes.Unreachable);
             }
             catch (Exception e) when (e is IOException or TimeoutException or InvalidDataException or FormatException)
             {
@@ -82,6 +81,16 @@ internal static class LoginCommands
         }
 
         throw new CommandException($"The login is not saved, because no broker at {login} can be asked: {failure}", ExitCodes.Unreachable);
+    }
+
+    private static string DescribeRejectedToken(string token)
+    {
+        if (SavedLogin.ClaimsOf(token) is not { } claims)
+        {
+            return "The provider's access token is opaque. Try --token-type id.";
+        }
+
+        return $"The token has the issuer {claims["iss"]} and the audience {claims["aud"] ?? "(none)"}.";
     }
 
     private static async Task<int> LogOutAsync(Session session, bool all)

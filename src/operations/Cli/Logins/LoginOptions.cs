@@ -28,10 +28,10 @@ internal sealed class LoginOptions
     public SavedLogin Read(Session session, SavedLogin? last)
     {
         var settings = session.Settings;
-        var issuer = Find(_issuer, IssuerKey) ?? last?.Issuer ?? throw Missing(_issuer, IssuerKey);
-        var same = last?.Issuer == issuer ? last : null;
-        var clientId = Find(_clientId, ClientIdKey) ?? same?.ClientId ?? throw Missing(_clientId, ClientIdKey);
-        var brokers = same?.Brokers ?? SavedLogin.BrokersIn(session.Server);
+        var issuer = FindOptionOrSetting(_issuer, IssuerKey) ?? last?.Issuer ?? throw Missing(_issuer, IssuerKey);
+        var lastAtIssuer = last?.Issuer == issuer ? last : null;
+        var clientId = FindOptionOrSetting(_clientId, ClientIdKey) ?? lastAtIssuer?.ClientId ?? throw Missing(_clientId, ClientIdKey);
+        var brokers = lastAtIssuer?.Brokers ?? SavedLogin.BrokersIn(session.Server);
         var impliesTls = settings.ImpliesTls(brokers);
         var hasTls = settings.Find("security.protocol")?.ToUpperInvariant() switch
         {
@@ -40,18 +40,20 @@ internal sealed class LoginOptions
             "SASL_PLAINTEXT" when settings.AsksForLogin => false,
             _ => throw new CommandException("The file of --config needs security.protocol=SASL_SSL, sasl.mechanism=OAUTHBEARER and no other login."),
         };
-        var usesIdToken = Find(_token, TokenKey) switch
+        var usesIdToken = FindOptionOrSetting(_token, TokenKey) switch
         {
-            null => same?.UsesIdToken ?? false,
+            null => lastAtIssuer?.UsesIdToken ?? false,
             "access" => false,
             "id" => true,
             var other => throw new CommandException($"The token type is access or id, not '{other}'."),
         };
-        var secret = settings.Find(SecretKey) ?? (same?.ClientId == clientId ? same.ClientSecret : null);
-        var scopes = Find(_scopes, ScopesKey)?.Replace(',', ' ') ?? same?.Scopes;
-        return new SavedLogin(brokers, hasTls, [.. ServicesOf(session).Union(same?.Services ?? [])], issuer, clientId, secret, scopes, usesIdToken);
+        var savedSecret = lastAtIssuer?.ClientId == clientId ? lastAtIssuer.ClientSecret : null;
+        var secret = settings.Find(SecretKey) ?? savedSecret;
+        var scopes = FindOptionOrSetting(_scopes, ScopesKey)?.Replace(',', ' ') ?? lastAtIssuer?.Scopes;
+        Uri[] services = [.. ServicesOf(session).Union(lastAtIssuer?.Services ?? [])];
+        return new SavedLogin(brokers, hasTls, services, issuer, clientId, secret, scopes, usesIdToken);
 
-        string? Find(Option<string?> option, string key) => session.Get(option) ?? settings.Find(key);
+        string? FindOptionOrSetting(Option<string?> option, string key) => session.Get(option) ?? settings.Find(key);
     }
 
     public static Uri AddressOf(string broker)
@@ -64,8 +66,8 @@ internal sealed class LoginOptions
         return address;
     }
 
-    private static Option<string?> Create(string name, string value, string description, string key) =>
-        new(name) { HelpName = value, Description = $"{description}  (or {key} in the file of --config)" };
+    private static Option<string?> Create(string name, string helpName, string description, string key) =>
+        new(name) { HelpName = helpName, Description = $"{description}  (or {key} in the file of --config)" };
 
     private static CommandException Missing(Option option, string key) =>
         new($"The first login needs {option.Name} {option.HelpName}, or {key} in the file of --config.");
@@ -75,7 +77,8 @@ internal sealed class LoginOptions
         using var connections = _services.Open(session);
         foreach (var (service, key) in new[] { (Service.Registry, "schema.registry"), (Service.Connect, "connect"), (Service.Sql, "ksql") })
         {
-            var urls = connections.Named(service) ?? session.Settings.Find($"{key}.url") ?? (connections.IsKnown(service) ? service.Address : "");
+            var urls = connections.Named(service) ?? session.Settings.Find($"{key}.url");
+            urls ??= connections.IsKnown(service) ? service.Address : "";
             foreach (var url in urls.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
             {
                 using var http = ServiceConnections.Open(url, service.Option, session.Settings);

@@ -59,7 +59,8 @@ internal sealed class LoginStore(string path, TimeProvider time)
     {
         var now = time.GetUtcNow();
         // Another command may have renewed it while this one waited for the lock.
-        if (now < (login.RefreshToken is null ? login.ExpiresAt : login.RenewAt))
+        var dueAt = login.RefreshToken is null ? login.ExpiresAt : login.RenewAt;
+        if (now < dueAt)
         {
             return;
         }
@@ -75,9 +76,13 @@ internal sealed class LoginStore(string path, TimeProvider time)
             // The token outlasts a short outage of the provider.
             renewed = login with { RenewAt = now + ((login.ExpiresAt - now) / 2) };
         }
+        catch (OidcException e) when (e.Error is null)
+        {
+            throw new CommandException($"The login cannot be renewed. {e.Message}", ExitCodes.Unreachable);
+        }
         catch (OidcException e)
         {
-            throw e.Error is null ? new($"The login cannot be renewed. {e.Message}", ExitCodes.Unreachable) : Ended(login, e.Message);
+            throw Ended(login, e.Message);
         }
 
         await WriteAsync(Read().Select(other => other.Id == login.Id ? renewed : other)).ConfigureAwait(false);
@@ -110,7 +115,7 @@ internal sealed class LoginStore(string path, TimeProvider time)
         try
         {
             Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-            await using var held = await LockAsync().ConfigureAwait(false);
+            await using var fileLock = await LockAsync().ConfigureAwait(false);
             await change().ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

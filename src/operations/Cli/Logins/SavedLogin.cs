@@ -28,11 +28,23 @@ internal sealed record SavedLogin(
         server.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
     /// <summary>The unverified claims of a token; null if it is opaque.</summary>
-    public static OidcResponse? ClaimsOf(string? token) =>
-        token?.Split('.') is [_, var claims, _] && Base64Url.IsValid(claims) ? OidcResponse.Parse(Base64Url.DecodeFromChars(claims)) : null;
+    public static OidcResponse? ClaimsOf(string? token)
+    {
+        // A JWT is header.claims.signature.
+        if (token?.Split('.') is not [_, var claims, _] || !Base64Url.IsValid(claims))
+        {
+            return null;
+        }
+
+        return OidcResponse.Parse(Base64Url.DecodeFromChars(claims));
+    }
 
     /// <summary>A client may ask any of its bootstrap servers, so all of them must be known.</summary>
-    public bool IsFor(string server) => BrokersIn(server) is [_, ..] named && !named.Except(Brokers).Any();
+    public bool IsFor(string server)
+    {
+        var bootstrapServers = BrokersIn(server);
+        return bootstrapServers.Length > 0 && !bootstrapServers.Except(Brokers).Any();
+    }
 
     public bool IsFor(Uri request) => Services.Any(service => $"{request.GetLeftPart(UriPartial.Path)}/".StartsWith(
         service.AbsoluteUri, StringComparison.Ordinal));
@@ -44,8 +56,7 @@ internal sealed record SavedLogin(
     {
         var token = tokens.Required(UsesIdToken ? "id_token" : "access_token");
         var claims = UsesIdToken ? ClaimsOf(token) : null;
-        // A duration, because this machine's clock may differ from the provider's.
-        var lifetime = (claims?.Seconds("exp") - claims?.Seconds("iat")) ?? tokens.Seconds("expires_in") ?? UnknownLifetime;
+        var lifetime = GetLifetime(claims, tokens);
         return this with
         {
             Token = token,
@@ -57,4 +68,17 @@ internal sealed record SavedLogin(
 
     /// <summary>Without secrets.</summary>
     public override string ToString() => string.Join(',', Brokers);
+
+    /// <summary>A duration instead of an expiry time, because this machine's clock may differ from the provider's.</summary>
+    private static TimeSpan GetLifetime(OidcResponse? claims, OidcResponse tokens)
+    {
+        var expiresAt = claims?.Seconds("exp");
+        var issuedAt = claims?.Seconds("iat");
+        if (expiresAt.HasValue && issuedAt.HasValue)
+        {
+            return expiresAt.Value - issuedAt.Value;
+        }
+
+        return tokens.Seconds("expires_in") ?? UnknownLifetime;
+    }
 }

@@ -31,17 +31,23 @@ internal static class MirrorCommands
                 throw new CommandException("Name the source and its topics, such as: --from kafka1:9092 --topics 'orders.*,payments'");
             }
 
-            var topics = await session.Admin.StartMirrorAsync(session.Get(name), settings, session.Get(dryRun)).ConfigureAwait(false);
+            var mirror = session.Get(name);
+            var isDryRun = session.Get(dryRun);
+            var topics = await session.Admin.StartMirrorAsync(mirror, settings, isDryRun).ConfigureAwait(false);
             var unmatched = new MirrorSettings(settings).PatternsWithout(topics).ToList();
-            Warn(session, unmatched.Count > 0 ? [$"No topic of the source is taken by: {Listed(unmatched)}"] : []);
+            if (unmatched.Count > 0)
+            {
+                Warn(session, [$"No topic of the source is taken by: {Listed(unmatched)}"]);
+            }
+
             Warn(session, options.Warnings(session, settings));
-            Warn(session, settings.ContainsKey("groups") ? [] : ["Without --groups no offsets are copied, so consumers that move lose their place."]);
-            var chosen = topics.Count == 0 ? "No topic of the source matches yet" : $"It takes {Listed(topics, all: session.Get(dryRun))}";
+            if (!settings.ContainsKey("groups"))
+            {
+                Warn(session, ["Without --groups no offsets are copied, so consumers that move lose their place."]);
+            }
+
             session.Output.Done(
-                session.Get(dryRun)
-                    ? $"The mirror '{session.Get(name)}' can be started. {chosen}."
-                    : $"Started the mirror '{session.Get(name)}'. {chosen}. To see how far it is: milena mirror status {session.Get(name)}",
-                ("mirror", session.Get(name)), ("topics", topics), ("dry run", session.Get(dryRun)));
+                DescribeStart(mirror, topics, isDryRun), ("mirror", mirror), ("topics", topics), ("dry run", isDryRun));
         }, """
             Its topics are read-only here until their cutover.
             Topics that the source gets later are copied if they match. Nothing is written to the source.
@@ -51,6 +57,17 @@ internal static class MirrorCommands
             """) { name, dryRun };
         options.All.ToList().ForEach(command.Add);
         return command;
+    }
+
+    private static string DescribeStart(string mirror, IReadOnlyList<string> topics, bool isDryRun)
+    {
+        var matches = topics.Count == 0 ? "No topic of the source matches yet" : $"It takes {Listed(topics, all: isDryRun)}";
+        if (isDryRun)
+        {
+            return $"The mirror '{mirror}' can be started. {matches}.";
+        }
+
+        return $"Started the mirror '{mirror}'. {matches}. To see how far it is: milena mirror status {mirror}";
     }
 
     private static ClusterCommand Change()
@@ -68,7 +85,11 @@ internal static class MirrorCommands
         {
             var settings = options.Read(session);
             var changes = settings.ToDictionary(setting => setting.Key, string? (setting) => setting.Value);
-            Array.ForEach(session.Get(unset)!, key => changes[key] = null);
+            foreach (var key in session.Get(unset)!)
+            {
+                changes[key] = null;
+            }
+
             if (changes.Count == 0)
             {
                 throw new CommandException("Name what is to change, such as: --topics 'orders.*,payments'");
@@ -76,9 +97,9 @@ internal static class MirrorCommands
 
             await session.Admin.ChangeMirrorAsync(session.Get(name), changes, session.Get(dryRun)).ConfigureAwait(false);
             Warn(session, options.Warnings(session, settings));
+            var verb = session.Get(dryRun) ? "Would change" : "Changed";
             session.Output.Done(
-                $"{(session.Get(dryRun) ? "Would change" : "Changed")} these settings of the mirror '{session.Get(name)}': "
-                    + $"{string.Join(", ", changes.Keys)}.",
+                $"{verb} these settings of the mirror '{session.Get(name)}': {string.Join(", ", changes.Keys)}.",
                 ("mirror", session.Get(name)), ("settings", changes.Keys), ("dry run", session.Get(dryRun)));
         }, """
             New patterns replace the old ones: to add one, repeat the others.
@@ -104,20 +125,30 @@ internal static class MirrorCommands
             var (names, described) = await ChooseAsync(session, mirror, topics, all, topic => topic.State <= MirrorState.Switched)
                 .ConfigureAwait(false);
             await admin.BeginMirrorSwitchAsync(mirror, names, session.Get(now), timeout, validateOnly: true).ConfigureAwait(false);
-            var forced = described.Topics.Where(topic => session.Get(now) && topic.State < MirrorState.Switched && names.Contains(topic.Name))
+            var forcedTopics = described.Topics.Where(topic => session.Get(now) && topic.State < MirrorState.Switched && names.Contains(topic.Name))
                 .ToList();
-            if (forced.Count > 0)
+            if (forcedTopics.Count > 0)
             {
-                var (gaps, warning) = await MirrorDrill.FindGapsAsync(session.Client, mirror, forced).ConfigureAwait(false);
+                var (gaps, warning) = await MirrorDrill.FindGapsAsync(session.Client, mirror, forcedTopics).ConfigureAwait(false);
                 MirrorReports.Write(session, gaps);
-                Warn(session, warning is null ? [] : [warning]);
+                if (warning is not null)
+                {
+                    Warn(session, [warning]);
+                }
             }
 
             if (session.Get(dryRun))
             {
-                var hint = !session.Get(now) ? " Writers at the source are not looked for."
-                    : forced.Count > 0 ? $" To see what consumers would lose or repeat: milena mirror drill {mirror}"
-                    : "";
+                var hint = "";
+                if (!session.Get(now))
+                {
+                    hint = " Writers at the source are not looked for.";
+                }
+                else if (forcedTopics.Count > 0)
+                {
+                    hint = $" To see what consumers would lose or repeat: milena mirror drill {mirror}";
+                }
+
                 session.Output.Done($"Would cut over {Listed(names, all: true)}.{hint}", ("topics", names), ("dry run", true));
                 return;
             }
@@ -131,7 +162,10 @@ internal static class MirrorCommands
                         ("topic", topic.Name), ("offsets", topic.SwitchOffsets), ("note", topic.Note));
                 }
 
-                Warn(session, forced.Count > 0 ? MirrorDrill.NextStepsOf(described) : []);
+                if (forcedTopics.Count > 0)
+                {
+                    Warn(session, MirrorDrill.NextStepsOf(described));
+                }
             }
             catch (MirrorRejectedException e)
             {
@@ -161,25 +195,22 @@ internal static class MirrorCommands
         {
             var mirror = session.Get(name);
             var finishes = session.Get(finish);
-            var isDry = session.Get(dryRun);
+            var isDryRun = session.Get(dryRun);
             var timeout = TimeoutOf(session.Get(wait)!);
-            var (names, described) = await ChooseAsync(
-                session, mirror, topics, all, topic => topic.State >= MirrorState.Switched || (finishes && topic.State == MirrorState.Following))
+            var (names, described) = await ChooseAsync(session, mirror, topics, all, topic => CanFailBack(topic, finishes))
                 .ConfigureAwait(false);
-            var paused = described.Topics.Where(topic => topic.IsPaused && names.Contains(topic.Name)).Select(topic => topic.Name).ToList();
-            Warn(session, described.IsPaused ? [$"No records flow while the mirror is paused: milena mirror resume {mirror}"] : []);
-            Warn(session, paused.Count > 0 ? [$"No records of paused topics flow: milena mirror resume {mirror} {string.Join(' ', paused)}"] : []);
+            WarnIfPaused(session, mirror, described, names);
             string[] notes = [];
             try
             {
                 if (finishes)
                 {
-                    var done = await session.Admin.HandBackMirrorTopicsAsync(mirror, names, timeout, isDry, session.Stopped).ConfigureAwait(false);
+                    var done = await session.Admin.HandBackMirrorTopicsAsync(mirror, names, timeout, isDryRun, session.Stopped).ConfigureAwait(false);
                     notes = [.. done.Select(topic => topic.Note).OfType<string>().Distinct()];
                 }
                 else
                 {
-                    await session.Admin.ReturnMirrorTopicsAsync(mirror, names, finish: false, isDry).ConfigureAwait(false);
+                    await session.Admin.ReturnMirrorTopicsAsync(mirror, names, finish: false, isDryRun).ConfigureAwait(false);
                 }
             }
             catch (MirrorRejectedException e)
@@ -188,24 +219,56 @@ internal static class MirrorCommands
             }
             catch (Exception e) when (finishes && e is (TimeoutException or OperationCanceledException))
             {
+                var reason = e is TimeoutException ? $"{e.Message}\n" : "";
                 throw new CommandException(
-                    $"{(e is TimeoutException ? $"{e.Message}\n" : "")}The cluster continues. To wait again, repeat the command. "
+                    $"{reason}The cluster continues. To wait again, repeat the command. "
                     + "To let writers in here again, repeat it without --finish.",
                     ExitCodes.Failure);
             }
 
             session.Output.Done(
-                isDry ? $"Would send the new records of {Listed(names, all: true)} to the source{(finishes ? ", and shut writers out here" : "")}. "
-                    + "Whether the source can take them is not checked."
-                : finishes ? string.Join(' ', [$"The source has all records of {Listed(names)}. Write there; this cluster follows.", .. notes])
-                : $"The mirror will send the new records of {Listed(names)} to the source. To see whether they arrive: milena mirror status {mirror}",
-                ("topics", names), ("notes", notes), ("dry run", isDry));
+                DescribeFailback(mirror, names, notes, finishes, isDryRun),
+                ("topics", names), ("notes", notes), ("dry run", isDryRun));
         }, """
             This is the only command that has a mirror write to its source.
             With --finish, it waits until the topics follow again, and ends with 1 if they do not.
             Without, it does not wait: 'milena mirror status' shows whether the source takes the records.
             To end the flow and keep the topics here: milena mirror switch NAME TOPIC --now
             """) { name, topics, all, finish, wait, dryRun };
+    }
+
+    private static bool CanFailBack(MirrorTopic topic, bool finishes) =>
+        topic.State >= MirrorState.Switched || (finishes && topic.State == MirrorState.Following);
+
+    private static void WarnIfPaused(Session session, string mirror, MirrorDescription description, IReadOnlyList<string> topics)
+    {
+        if (description.IsPaused)
+        {
+            Warn(session, [$"No records flow while the mirror is paused: milena mirror resume {mirror}"]);
+        }
+
+        var paused = description.Topics.Where(topic => topic.IsPaused && topics.Contains(topic.Name)).Select(topic => topic.Name).ToList();
+        if (paused.Count > 0)
+        {
+            Warn(session, [$"No records of paused topics flow: milena mirror resume {mirror} {string.Join(' ', paused)}"]);
+        }
+    }
+
+    private static string DescribeFailback(string mirror, IReadOnlyList<string> topics, string[] notes, bool finishes, bool isDryRun)
+    {
+        if (isDryRun)
+        {
+            var finishClause = finishes ? ", and shut writers out here" : "";
+            return $"Would send the new records of {Listed(topics, all: true)} to the source{finishClause}. "
+                + "Whether the source can take them is not checked.";
+        }
+
+        if (finishes)
+        {
+            return string.Join(' ', [$"The source has all records of {Listed(topics)}. Write there; this cluster follows.", .. notes]);
+        }
+
+        return $"The mirror will send the new records of {Listed(topics)} to the source. To see whether they arrive: milena mirror status {mirror}";
     }
 
     private static ClusterCommand Pause()
@@ -240,24 +303,27 @@ internal static class MirrorCommands
         {
             var mirror = session.Get(name);
             var deleted = await session.Admin.StopMirrorAsync(mirror, session.Get(delete), validateOnly: true).ConfigureAwait(false);
-            // Nothing tells of records that were left at the source once the mirror is gone.
-            var parted = (await session.Admin.MirrorStatusAsync(mirror).ConfigureAwait(false))[0].Topics
+            // Warn now: once the mirror is gone, nothing reports the records that were left at the source.
+            var statuses = await session.Admin.MirrorStatusAsync(mirror).ConfigureAwait(false);
+            var divergedTopics = statuses[0].Topics
                 .Where(topic => topic is { State: MirrorState.Switched, Health: MirrorHealth.Failing }).ToList();
-            Warn(session, parted.Select(topic => $"{topic.Name}: {topic.Problem}"));
+            Warn(session, divergedTopics.Select(topic => $"{topic.Name}: {topic.Problem}"));
             if (!session.Get(dryRun))
             {
-                if (deleted.Count > 0 || parted.Count > 0)
+                if (deleted.Count > 0)
                 {
-                    session.Confirm(
-                        yes, deleted.Count > 0 ? $"This deletes {Listed(deleted)} from this cluster." : "The mirror's warnings end with it.");
+                    session.Confirm(yes, $"This deletes {Listed(deleted)} from this cluster.");
+                }
+                else if (divergedTopics.Count > 0)
+                {
+                    session.Confirm(yes, "The mirror's warnings end with it.");
                 }
 
                 deleted = await session.Admin.StopMirrorAsync(mirror, deleteTopics: deleted.Count > 0).ConfigureAwait(false);
             }
 
-            var (stop, erase) = session.Get(dryRun) ? ("Would stop", "delete") : ("Stopped", "deleted");
             session.Output.Done(
-                $"{stop} the mirror '{mirror}'{(deleted.Count > 0 ? $", and {erase} {Listed(deleted, all: session.Get(dryRun))}" : "")}.",
+                DescribeStop(mirror, deleted, session.Get(dryRun)),
                 ("mirror", mirror), ("deleted", deleted), ("dry run", session.Get(dryRun)));
         }, """
             Topics that are cut over stay, as ordinary topics. Nothing changes at the source.
@@ -265,18 +331,30 @@ internal static class MirrorCommands
             """) { name, delete, dryRun, yes };
     }
 
+    private static string DescribeStop(string mirror, IReadOnlyList<string> deletedTopics, bool isDryRun)
+    {
+        var stopVerb = isDryRun ? "Would stop" : "Stopped";
+        if (deletedTopics.Count == 0)
+        {
+            return $"{stopVerb} the mirror '{mirror}'.";
+        }
+
+        var deleteVerb = isDryRun ? "delete" : "deleted";
+        return $"{stopVerb} the mirror '{mirror}', and {deleteVerb} {Listed(deletedTopics, all: isDryRun)}.";
+    }
+
     /// <returns>The names that the user means, and the mirror.</returns>
     private static async Task<(IReadOnlyList<string> Names, MirrorDescription Mirror)> ChooseAsync(
-        Session session, string mirror, Argument<string[]> topics, Option<bool> all, Func<MirrorTopic, bool> isOfAll)
+        Session session, string mirror, Argument<string[]> topics, Option<bool> all, Func<MirrorTopic, bool> isEligible)
     {
-        var named = Named(session, topics);
-        if (session.Get(all) == (named.Length > 0))
+        var namedTopics = Named(session, topics);
+        if (session.Get(all) == (namedTopics.Length > 0))
         {
             throw new CommandException("Name topics, or give --all.");
         }
 
         var described = (await session.Admin.DescribeMirrorsAsync(mirror).ConfigureAwait(false))[0];
-        var found = described.Topics.Where(isOfAll).Select(topic => topic.Name).ToList();
+        var eligibleTopics = described.Topics.Where(isEligible).Select(topic => topic.Name).ToList();
         var notMirrored = described.Rounds.Where(round => round.Kind == "topics").SelectMany(round => round.Notes).Where(note => note.IsWarning)
             .Select(note => note.Subject).Except(described.Topics.Select(topic => topic.Name)).ToList();
         if (session.Get(all) && notMirrored.Count > 0)
@@ -284,9 +362,17 @@ internal static class MirrorCommands
             Warn(session, [$"Left out, since not mirrored: {Listed(notMirrored)}."]);
         }
 
-        return named.Length > 0 ? (named, described)
-            : found.Count > 0 ? (found, described)
-            : throw new CommandException($"The mirror has no such topics. See: milena mirror status {mirror}", ExitCodes.Failure);
+        if (namedTopics.Length > 0)
+        {
+            return (namedTopics, described);
+        }
+
+        if (eligibleTopics.Count == 0)
+        {
+            throw new CommandException($"The mirror has no such topics. See: milena mirror status {mirror}", ExitCodes.Failure);
+        }
+
+        return (eligibleTopics, described);
     }
 
     /// <summary>No topic has a comma in its name, and --topics has taught users to put commas in between.</summary>
@@ -301,15 +387,21 @@ internal static class MirrorCommands
         }
     }
 
-    private static void Done(Session session, string verb, string mirror, string[] topics) => session.Output.Done(
-        $"{verb} {(topics.Length > 0 ? $"{Listed(topics)} of " : "")}the mirror '{mirror}'.", ("mirror", mirror), ("topics", topics));
+    private static void Done(Session session, string verb, string mirror, string[] topics)
+    {
+        var scope = topics.Length > 0 ? $"{Listed(topics)} of " : "";
+        session.Output.Done($"{verb} {scope}the mirror '{mirror}'.", ("mirror", mirror), ("topics", topics));
+    }
 
     private static string Listed(IReadOnlyList<string> topics, bool all = false)
     {
         const int MaxShown = 10;
-        return all || topics.Count <= MaxShown
-            ? string.Join(", ", topics)
-            : $"{string.Join(", ", topics.Take(MaxShown))} and {topics.Count - MaxShown} more";
+        if (all || topics.Count <= MaxShown)
+        {
+            return string.Join(", ", topics);
+        }
+
+        return $"{string.Join(", ", topics.Take(MaxShown))} and {topics.Count - MaxShown} more";
     }
 
     private static Option<string> Wait() => new("--wait")
@@ -322,9 +414,13 @@ internal static class MirrorCommands
     private static TimeSpan TimeoutOf(string text)
     {
         var now = DateTimeOffset.UtcNow;
-        return TimeText.TryParse(text, now, out var ago) && ago <= now
-            ? now - ago
-            : throw new CommandException($"'{text}' is no length of time, such as 30s, 15m or 2h.");
+        // TimeText reads a duration as the time that long ago.
+        if (!TimeText.TryParse(text, now, out var ago) || ago > now)
+        {
+            throw new CommandException($"'{text}' is no length of time, such as 30s, 15m or 2h.");
+        }
+
+        return now - ago;
     }
 
     private static Argument<string> Name() => new Argument<string>("NAME").Completing(Names);

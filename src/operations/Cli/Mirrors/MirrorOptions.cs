@@ -68,19 +68,26 @@ internal sealed partial class MirrorOptions
         return settings;
     }
 
-    /// <summary>Sentences about settings that are taken, but hardly do what the user means.</summary>
-    public IEnumerable<string> Warnings(Session session, Dictionary<string, string> settings) =>
-    [
-        .. from name in Patterns
-           from part in settings.GetValueOrDefault(name, "").Split(',', StringSplitOptions.TrimEntries)
-           where ShellWildcard().IsMatch(part)
-           select $"In '{part}' the * only repeats the character before it. For any characters, write '{ShellWildcard().Replace(part, ".*")}'.",
+    /// <summary>Warnings about settings that are accepted, but probably do not do what the user means.</summary>
+    public IEnumerable<string> Warnings(Session session, Dictionary<string, string> settings)
+    {
+        var wildcardWarnings = Patterns
+            .SelectMany(name => settings.GetValueOrDefault(name, "").Split(',', StringSplitOptions.TrimEntries))
+            .Where(pattern => ShellWildcard().IsMatch(pattern))
+            .Select(DescribeWildcardMistake);
+
         // The source's file may be shared with other clients, so their settings are no mistake in it.
-        .. Known.Check(settings.Keys.Where(name => !Known.WithoutEffect!.Has(name)).Union(Options.Assignments(session.Get(_set)!).Keys)),
-    ];
+        var keysToCheck = settings.Keys
+            .Where(name => !Known.WithoutEffect!.Has(name))
+            .Union(Options.Assignments(session.Get(_set)!).Keys);
+        return [.. wildcardWarnings, .. Known.Check(keysToCheck)];
+    }
+
+    private static string DescribeWildcardMistake(string pattern) =>
+        $"In '{pattern}' the * only repeats the character before it. For any characters, write '{ShellWildcard().Replace(pattern, ".*")}'.";
 
     [GeneratedRegex(@"(?<=(?<!\\)[\w-]|\\\.)\*")]
     private static partial Regex ShellWildcard();
 
-    private static Option<string?> Text(string name, string value, string description) => new(name) { HelpName = value, Description = description };
+    private static Option<string?> Text(string name, string helpName, string description) => new(name) { HelpName = helpName, Description = description };
 }
