@@ -27,11 +27,14 @@ internal static class Options
         var settings = new Dictionary<string, string>();
         foreach (var text in texts)
         {
-            settings[
-                text.IndexOf('=') is var equals and > 0
-                    ? text[..equals].Trim()
-                    : throw new CommandException($"KEY=VALUE is expected, such as retention.ms=86400000, not '{text}'.")
-            ] = text[(equals + 1)..].Trim();
+            var separator = text.IndexOf('=');
+            if (separator <= 0)
+            {
+                throw new CommandException($"KEY=VALUE is expected, such as retention.ms=86400000, not '{text}'.");
+            }
+
+            var key = text[..separator].Trim();
+            settings[key] = text[(separator + 1)..].Trim();
         }
 
         return settings;
@@ -74,9 +77,9 @@ internal static class Options
         return option;
     }
 
-    private static void Reject(SymbolResult result, string name, string[] choices, Func<string, bool> isWrong)
+    private static void Reject(SymbolResult result, string name, string[] choices, Func<string, bool> isInvalid)
     {
-        if (result.Tokens.Select(token => token.Value).FirstOrDefault(isWrong) is { } value)
+        if (result.Tokens.Select(token => token.Value).FirstOrDefault(isInvalid) is { } value)
         {
             result.AddError($"{name} is {string.Join(", ", choices[..^1])} or {choices[^1]}, not '{value}'.{Hints.For(value, choices)}");
         }

@@ -16,7 +16,13 @@ internal sealed class Progress(Terminal terminal, string what, long total) : IDi
     /// <param name="done">The work done, in the unit of the total.</param>
     public void Report(long done)
     {
-        if (!terminal.HasScreen || (_drawn != 0 && Stopwatch.GetElapsedTime(_drawn) < Pause && done < total))
+        if (!terminal.HasScreen)
+        {
+            return;
+        }
+
+        var wasDrawnRecently = _drawn != 0 && Stopwatch.GetElapsedTime(_drawn) < Pause;
+        if (wasDrawnRecently && done < total)
         {
             return;
         }
@@ -24,10 +30,10 @@ internal sealed class Progress(Terminal terminal, string what, long total) : IDi
         _drawn = Stopwatch.GetTimestamp();
         var share = total > 0 ? Math.Clamp((double)done / total, 0, 1) : 1;
         var filled = (int)(share * Width);
-        var left = share is > 0 and < 1
-            ? TimeSpan.FromSeconds(Math.Ceiling(Stopwatch.GetElapsedTime(_startedAt).TotalSeconds * (1 - share) / share))
-            : TimeSpan.Zero;
-        Draw($"{what}  [{new string('#', filled)}{new string('.', Width - filled)}] {share:P0}{(left > TimeSpan.Zero ? $"  {left:g} left" : "")}");
+        var bar = new string('#', filled) + new string('.', Width - filled);
+        var timeLeft = EstimateTimeLeft(share);
+        var estimate = timeLeft > TimeSpan.Zero ? $"  {timeLeft:g} left" : "";
+        Draw($"{what}  [{bar}] {share:P0}{estimate}");
     }
 
     /// <summary>Takes the bar away, so that results begin on a clean line.</summary>
@@ -38,6 +44,17 @@ internal sealed class Progress(Terminal terminal, string what, long total) : IDi
             Draw("");
             terminal.Errors.Write('\r');
         }
+    }
+
+    private TimeSpan EstimateTimeLeft(double shareDone)
+    {
+        if (shareDone is <= 0 or >= 1)
+        {
+            return TimeSpan.Zero;
+        }
+
+        var elapsedSeconds = Stopwatch.GetElapsedTime(_startedAt).TotalSeconds;
+        return TimeSpan.FromSeconds(Math.Ceiling(elapsedSeconds * (1 - shareDone) / shareDone));
     }
 
     private void Draw(string line)

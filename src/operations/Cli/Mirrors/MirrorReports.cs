@@ -47,18 +47,7 @@ internal static class MirrorReports
 
             foreach (var mirror in mirrors)
             {
-                session.Output.Details(
-                [
-                    ("mirror", mirror.Name),
-                    ("source", mirror.Source),
-                    (HealthField(session), WordsOf(session, mirror.Health)),
-                    ("summary", mirror.Summary),
-                    ("topics", TopicsOf(session, mirror)),
-                    .. session.Get(partitions) ? [("partitions", PartitionsOf(session, mirror))] : Array.Empty<(string, object?)>(),
-                    ("copied", RoundsOf(mirror)),
-                    ("notes", NotesOf(mirror)),
-                    .. session.Get(settings) ? [("settings", SettingsOf(mirror))] : Array.Empty<(string, object?)>(),
-                ]);
+                PrintStatus(session, mirror, session.Get(partitions), session.Get(settings));
             }
 
             return mirrors.Any(mirror => mirror.Health >= MirrorHealth.Unknown) ? ExitCodes.Failure : ExitCodes.Success;
@@ -95,6 +84,31 @@ internal static class MirrorReports
 
     public static void Write(Session session, IReadOnlyList<MirrorGap> gaps) => session.Output.Rows(gaps, "", GapColumns);
 
+    private static void PrintStatus(Session session, MirrorStatus mirror, bool withPartitions, bool withSettings)
+    {
+        List<(string, object?)> fields =
+        [
+            ("mirror", mirror.Name),
+            ("source", mirror.Source),
+            (HealthField(session), WordsOf(session, mirror.Health)),
+            ("summary", mirror.Summary),
+            ("topics", TopicsOf(session, mirror)),
+        ];
+        if (withPartitions)
+        {
+            fields.Add(("partitions", PartitionsOf(session, mirror)));
+        }
+
+        fields.Add(("copied", RoundsOf(mirror)));
+        fields.Add(("notes", NotesOf(mirror)));
+        if (withSettings)
+        {
+            fields.Add(("settings", SettingsOf(mirror)));
+        }
+
+        session.Output.Details([.. fields]);
+    }
+
     private static Table<DrilledPosition> PositionsOf(MirrorDrill drill) => new(
         drill.Positions,
         new("kind", position => position.Kind),
@@ -127,7 +141,7 @@ internal static class MirrorReports
         new("partition", entry => entry.Index),
         new("end", entry => entry.Known?.EndOffset),
         new("source end", entry => entry.Known?.SourceEndOffset),
-        new(session.Output.IsJson ? "seconds since answer" : "seconds since response", entry => entry.Known?.HeardAgo?.TotalSeconds),
+        new(session.Output.TextOrJson("seconds since response", json: "seconds since answer"), entry => entry.Known?.HeardAgo?.TotalSeconds),
         new("error", entry => entry.Known is null ? "No leader reports on it." : entry.Known.Error));
 
     private static Table<MirrorRound> RoundsOf(MirrorStatus mirror) => new(

@@ -23,7 +23,7 @@ internal static class PartitionCommands
 
     private static ClusterCommand Elect()
     {
-        var some = Some(ArgumentArity.ZeroOrMore);
+        var selection = Some(ArgumentArity.ZeroOrMore);
         var unclean = new Option<bool>("--unclean")
         {
             Description = "take any replica that is alive where none in sync is: records that only the others have are lost"
@@ -36,16 +36,22 @@ internal static class PartitionCommands
                 session.Confirm(yes, "This can lose records that were acknowledged.");
             }
 
-            var names = session.Get(some);
-            var partitions = names.Length == 0 ? null : (await PartitionText.FindAsync(session.Admin, names).ConfigureAwait(false)).Keys;
-            var elected = await session.Admin.ElectLeadersAsync(partitions, session.Get(unclean) ? ElectionType.Unclean : ElectionType.Preferred)
-                .ConfigureAwait(false);
+            var names = session.Get(selection);
+            IEnumerable<TopicPartition>? partitions = null;
+            if (names.Length > 0)
+            {
+                var descriptions = await PartitionText.FindAsync(session.Admin, names).ConfigureAwait(false);
+                partitions = descriptions.Keys;
+            }
+
+            var electionType = session.Get(unclean) ? ElectionType.Unclean : ElectionType.Preferred;
+            var elected = await session.Admin.ElectLeadersAsync(partitions, electionType).ConfigureAwait(false);
             session.Output.Done(
                 $"{ErrorText.Count(elected.Succeeded.Count, "partition")} with the preferred leader.",
                 ("elected", elected.Succeeded.Count),
                 ("failed", elected.Errors.Count));
             elected.ThrowIfFailed();
-        }, "Without names: all partitions.") { some, unclean, yes };
+        }, "Without names: all partitions.") { selection, unclean, yes };
     }
 
     private static ClusterCommand Directories()
@@ -54,26 +60,26 @@ internal static class PartitionCommands
         return new ClusterCommand("directories", "show the log directories of brokers", async session =>
         {
             var health = new ClusterHealth(await session.Health.ReadDirectoriesAsync(session.Get(brokers) ?? []).ConfigureAwait(false));
-            var described = health.Facts.Brokers.Where(broker => !broker.IsFenced).ToList();
-            var wanted = session.Get(brokers) is { Length: > 0 } some ? some : [.. described.Select(broker => broker.Id)];
+            var unfencedBrokers = health.Facts.Brokers.Where(broker => !broker.IsFenced).ToList();
+            var brokerIds = session.Get(brokers) is { Length: > 0 } namedIds ? namedIds : [.. unfencedBrokers.Select(broker => broker.Id)];
             var cordoned = session.Output.TextOrJson("cordoned", json: "takes nothing new");
             var future = session.Output.TextOrJson("future replicas", json: "arriving");
             session.Output.Rows(
-                described.SelectMany(broker => broker.Directories.Select(directory => (Broker: broker.Id, Directory: directory))).ToList(),
+                unfencedBrokers.SelectMany(broker => broker.Directories.Select(directory => (Broker: broker.Id, Directory: directory))).ToList(),
                 "The brokers have no log directories.",
                 new("broker", entry => entry.Broker),
                 new("directory", entry => entry.Directory.Path),
-                new("state", entry => StateOf(entry.Broker, entry.Directory)),
+                new("state", entry => FormatState(entry.Broker, entry.Directory)),
                 new("partitions", entry => entry.Directory.Replicas.Count(replica => !replica.IsFuture)),
                 new(future, entry => entry.Directory.Replicas.Count(replica => replica.IsFuture)),
                 new("size", entry => new ByteCount(entry.Directory.Replicas.Sum(replica => replica.SizeBytes))),
                 new("free", entry => entry.Directory.FreeBytes is { } free ? new ByteCount(free) : null));
-            foreach (var id in wanted)
+            foreach (var id in brokerIds)
             {
-                ThrowIfUnlisted(id, described.Find(broker => broker.Id == id));
+                ThrowIfUnlisted(id, unfencedBrokers.Find(broker => broker.Id == id));
             }
 
-            string StateOf(int broker, DirectoryFacts directory)
+            string FormatState(int broker, DirectoryFacts directory)
             {
                 var state = health.OfDirectory(broker, directory.Path);
                 return state.IsHealthy && directory.IsCordoned ? cordoned : HealthText.OfDirectory(state);
@@ -96,7 +102,7 @@ internal static class PartitionCommands
 
     private static ClusterCommand MoveWithinBroker()
     {
-        var some = Some(ArgumentArity.OneOrMore);
+        var selection = Some(ArgumentArity.OneOrMore);
         var broker = new Option<int>("--broker")
         {
             HelpName = "N",
@@ -111,19 +117,19 @@ internal static class PartitionCommands
         };
         return new ClusterCommand("move", "move partitions to another log directory of the same broker", async session =>
         {
-            var partitions = await PartitionText.FindAsync(session.Admin, session.Get(some)).ConfigureAwait(false);
-            var copies = partitions.Where(partition => partition.Value.Replicas.Contains(session.Get(broker)))
+            var partitions = await PartitionText.FindAsync(session.Admin, session.Get(selection)).ConfigureAwait(false);
+            var targetDirectories = partitions.Where(partition => partition.Value.Replicas.Contains(session.Get(broker)))
                 .ToDictionary(partition => new Replica(partition.Key, session.Get(broker)), _ => session.Get(to)!);
-            if (copies.Count == 0)
+            if (targetDirectories.Count == 0)
             {
                 throw new CommandException($"Broker {session.Get(broker)} has no copy of these partitions.", ExitCodes.Failure);
             }
 
-            (await session.Admin.MoveReplicasAsync(copies).ConfigureAwait(false)).ThrowIfFailed();
+            (await session.Admin.MoveReplicasAsync(targetDirectories).ConfigureAwait(false)).ThrowIfFailed();
             session.Output.Done(
-                $"Broker {session.Get(broker)} moves {ErrorText.Count(copies.Count, "partition")} to {session.Get(to)}. "
+                $"Broker {session.Get(broker)} moves {ErrorText.Count(targetDirectories.Count, "partition")} to {session.Get(to)}. "
                     + "'milena partition directories' shows those that still arrive.",
-                ("broker", session.Get(broker)), ("directory", session.Get(to)), ("partitions", copies.Count));
-        }) { some, broker, to };
+                ("broker", session.Get(broker)), ("directory", session.Get(to)), ("partitions", targetDirectories.Count));
+        }) { selection, broker, to };
     }
 }

@@ -20,10 +20,12 @@ internal static class PartitionText
         var numbers = new List<int>();
         foreach (var part in text[(colon + 1)..].Split(','))
         {
-            numbers.Add(
-                int.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-                    ? number
-                    : throw new CommandException($"'{text}' names no partitions. Write TOPIC or TOPIC:0,1"));
+            if (!int.TryParse(part, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
+            {
+                throw new CommandException($"'{text}' names no partitions. Write TOPIC or TOPIC:0,1");
+            }
+
+            numbers.Add(number);
         }
 
         return new ResetScope(text[..colon], numbers);
@@ -40,12 +42,16 @@ internal static class PartitionText
         var found = new Dictionary<TopicPartition, PartitionDescription>();
         foreach (var (topic, numbers) in scopes)
         {
-            var all = topics[topic].Partitions.ToDictionary(partition => partition.Partition);
-            foreach (var number in numbers ?? all.Keys)
+            var partitionsByNumber = topics[topic].Partitions.ToDictionary(partition => partition.Partition);
+            foreach (var number in numbers ?? partitionsByNumber.Keys)
             {
-                found[new TopicPartition(topic, number)] = all.TryGetValue(number, out var partition) ? partition
-                    : throw new CommandException(
-                        $"The topic '{topic}' has no partition {number}: its last one is {all.Keys.Max()}.", ExitCodes.Failure);
+                if (!partitionsByNumber.TryGetValue(number, out var partition))
+                {
+                    throw new CommandException(
+                        $"The topic '{topic}' has no partition {number}: its last one is {partitionsByNumber.Keys.Max()}.", ExitCodes.Failure);
+                }
+
+                found[new TopicPartition(topic, number)] = partition;
             }
         }
 

@@ -14,7 +14,7 @@ internal static class Reassignments
 
     public static ClusterCommand Reassign()
     {
-        var some = PartitionCommands.Some(ArgumentArity.OneOrMore);
+        var selection = PartitionCommands.Some(ArgumentArity.OneOrMore);
         var to = new Option<string?>("--brokers")
         {
             HelpName = "N,...",
@@ -29,23 +29,25 @@ internal static class Reassignments
         var wait = new Option<bool>("--wait") { Description = "end only when everything has moved" };
         return new ClusterCommand("reassign", "share partitions out among brokers", async session =>
         {
-            var found = await PartitionText.FindAsync(session.Admin, session.Get(some)).ConfigureAwait(false);
-            var now = found.ToDictionary(pair => pair.Key, pair => pair.Value.Replicas);
-            var plan = Plan(now, await BrokersAsync(session, session.Get(to)).ConfigureAwait(false), session.Get(replicas));
+            var partitions = await PartitionText.FindAsync(session.Admin, session.Get(selection)).ConfigureAwait(false);
+            var currentReplicas = partitions.ToDictionary(pair => pair.Key, pair => pair.Value.Replicas);
+            var racksByBroker = await BrokersAsync(session, session.Get(to)).ConfigureAwait(false);
+            var plan = Plan(currentReplicas, racksByBroker, session.Get(replicas));
             session.Output.Rows(
                 plan.OrderBy(pair => pair.Key.Topic, StringComparer.Ordinal).ThenBy(pair => pair.Key.Partition).ToList(),
                 "Nothing has to move.",
                 new("topic", pair => pair.Key.Topic),
                 new("partition", pair => pair.Key.Partition),
-                new("from", pair => now[pair.Key]),
+                new("from", pair => currentReplicas[pair.Key]),
                 new("to", pair => pair.Value));
             if (plan.Count == 0 || session.Get(dryRun))
             {
                 return;
             }
 
-            (await session.Admin.ReassignPartitionsAsync(plan.ToDictionary(pair => pair.Key, pair => (IReadOnlyList<int>?)pair.Value))
-                .ConfigureAwait(false)).ThrowIfFailed();
+            var targets = plan.ToDictionary(pair => pair.Key, pair => (IReadOnlyList<int>?)pair.Value);
+            var result = await session.Admin.ReassignPartitionsAsync(targets).ConfigureAwait(false);
+            result.ThrowIfFailed();
             if (session.Get(wait))
             {
                 await WaitAsync(session, plan.Keys.ToList()).ConfigureAwait(false);
@@ -54,7 +56,7 @@ internal static class Reassignments
             {
                 session.Output.Done("They move now. To see how far they are: milena partition moves");
             }
-        }, "Each broker gets its share, and as few copies move as that allows.") { some, to, replicas, dryRun, wait };
+        }, "Each broker gets its share, and as few copies move as that allows.") { selection, to, replicas, dryRun, wait };
     }
 
     public static ClusterCommand Moves() => new("moves", "list partitions that move to other brokers", async session =>
@@ -69,54 +71,67 @@ internal static class Reassignments
 
     public static ClusterCommand Cancel()
     {
-        var some = PartitionCommands.Some(ArgumentArity.ZeroOrMore);
+        var selection = PartitionCommands.Some(ArgumentArity.ZeroOrMore);
         return new ClusterCommand("cancel", "have partitions stay where they are, though they began to move", async session =>
         {
-            var names = session.Get(some);
-            var wanted = names.Length == 0 ? null : (await PartitionText.FindAsync(session.Admin, names).ConfigureAwait(false)).Keys.ToList();
-            var moving = await session.Admin.ListReassignmentsAsync(wanted).ConfigureAwait(false);
+            var names = session.Get(selection);
+            List<TopicPartition>? partitions = null;
+            if (names.Length > 0)
+            {
+                var descriptions = await PartitionText.FindAsync(session.Admin, names).ConfigureAwait(false);
+                partitions = descriptions.Keys.ToList();
+            }
+
+            var moving = await session.Admin.ListReassignmentsAsync(partitions).ConfigureAwait(false);
             if (moving.Count > 0)
             {
-                (await session.Admin.ReassignPartitionsAsync(moving.Keys.ToDictionary(partition => partition, _ => (IReadOnlyList<int>?)null))
-                    .ConfigureAwait(false)).ThrowIfFailed();
+                // A null list of replicas cancels a reassignment.
+                var cancellations = moving.Keys.ToDictionary(partition => partition, _ => (IReadOnlyList<int>?)null);
+                var result = await session.Admin.ReassignPartitionsAsync(cancellations).ConfigureAwait(false);
+                result.ThrowIfFailed();
             }
 
             session.Output.Done($"Cancelled the moves of {ErrorText.Count(moving.Count, "partition")}.", ("cancelled", moving.Count));
-        }, "Without names: all that move.") { some };
+        }, "Without names: all that move.") { selection };
     }
 
     private static IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>> Plan(
-        Dictionary<TopicPartition, IReadOnlyList<int>> now, Dictionary<int, string?> brokers, int? replicas)
+        Dictionary<TopicPartition, IReadOnlyList<int>> currentReplicas, Dictionary<int, string?> brokers, int? replicas)
     {
         try
         {
-            return ReassignmentPlan.Make(now, brokers, replicas);
+            return ReassignmentPlan.Make(currentReplicas, brokers, replicas);
         }
         catch (ArgumentException)
         {
+            var replicationFactor = replicas ?? currentReplicas.Values.Max(assigned => assigned.Count);
             throw new CommandException(
-                $"{ErrorText.Count(brokers.Count, "broker")} cannot hold {replicas ?? now.Values.Max(all => all.Count)} replicas of each partition. "
+                $"{ErrorText.Count(brokers.Count, "broker")} cannot hold {replicationFactor} replicas of each partition. "
                     + "Name more with --brokers, or fewer replicas with --replicas.");
         }
     }
 
-    private static async Task<Dictionary<int, string?>> BrokersAsync(Session session, string? wanted)
+    private static async Task<Dictionary<int, string?>> BrokersAsync(Session session, string? brokerIds)
     {
-        var living =
+        var liveBrokers =
             (await session.Admin.DescribeClusterAsync().ConfigureAwait(false)).Brokers.ToDictionary(broker => broker.Id, broker => broker.Rack);
-        if (wanted is null)
+        if (brokerIds is null)
         {
-            return living;
+            return liveBrokers;
         }
 
-        var chosen = new Dictionary<int, string?>();
-        foreach (var text in wanted.Split(',', StringSplitOptions.TrimEntries))
+        var selectedBrokers = new Dictionary<int, string?>();
+        foreach (var text in brokerIds.Split(',', StringSplitOptions.TrimEntries))
         {
-            chosen[int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id) && living.ContainsKey(id) ? id
-                : throw new CommandException($"There is no broker '{text}' that responds. 'milena cluster brokers' shows them.")] = living[id];
+            if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var id) || !liveBrokers.TryGetValue(id, out var rack))
+            {
+                throw new CommandException($"There is no broker '{text}' that responds. 'milena cluster brokers' shows them.");
+            }
+
+            selectedBrokers[id] = rack;
         }
 
-        return chosen;
+        return selectedBrokers;
     }
 
     private static async Task WaitAsync(Session session, List<TopicPartition> partitions)

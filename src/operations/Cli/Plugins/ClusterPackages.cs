@@ -25,18 +25,22 @@ internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) :
             return null;
         }
 
-        string[] local = ["--source", "--plugins", "--data"];
-        if (Array.Find(local, option => options.Find(option) is not null) is { } other)
+        string[] localOptions = ["--source", "--plugins", "--data"];
+        if (Array.Find(localOptions, option => options.Find(option) is not null) is { } conflictingOption)
         {
-            throw new CommandException($"{other} does not go with {Option}: the node's own settings name its feeds and folders.");
+            throw new CommandException($"{conflictingOption} does not go with {Option}: the node's own settings name its feeds and folders.");
         }
 
         var settings = ClientSettings.Read(options.Find("--config"), terminal.Errors.WriteLine);
         return new ClusterPackages(new ServiceClient(Service.Connect, options.Get(Option), terminal, settings, Timeout), terminal);
     }
 
-    public async Task<int> InstallAsync(string id, string? version) =>
-        await PrintAsync([PluginPackageInfo.Of(JsonNode.Parse(await worker.RequestAsync(HttpMethod.Put, PluginPackages.PathOf(id, version)))!)]);
+    public async Task<int> InstallAsync(string id, string? version)
+    {
+        var response = await worker.RequestAsync(HttpMethod.Put, PluginPackages.PathOf(id, version));
+        var package = PluginPackageInfo.Of(JsonNode.Parse(response)!);
+        return await PrintAsync([package]);
+    }
 
     public async Task<int> RemoveAsync(string id, string? version)
     {
@@ -51,41 +55,50 @@ internal sealed class ClusterPackages(ServiceClient worker, Terminal terminal) :
 
     public async Task<int> ListAsync()
     {
-        var all = await FindAsync(withFeeds: false);
-        var installed = all.Packages.Where(package => package.State == "INSTALLED").ToList();
+        var catalog = await FindAsync(withFeeds: false);
+        var installed = catalog.Packages.Where(package => package.State == "INSTALLED").ToList();
         if (installed.Count == 0)
         {
             await terminal.Errors.WriteLineAsync("milena: Nothing is installed.");
         }
 
-        return Math.Max(await PrintAsync(installed), all.Problems.Count == 0 ? ExitCodes.Success : ExitCodes.Failure);
+        var exitCode = await PrintAsync(installed);
+        return catalog.Problems.Count == 0 ? exitCode : ExitCodes.Failure;
     }
 
     /// <summary>Prints the problems that the worker names.</summary>
     public async Task<PluginPackages> FindAsync(bool withFeeds)
     {
-        var all = PluginPackages.Of(await worker.RequestJsonAsync($"connector-packages?feeds={(withFeeds ? "true" : "false")}"));
-        foreach (var problem in all.Problems)
+        var catalog = PluginPackages.Of(await worker.RequestJsonAsync($"connector-packages?feeds={(withFeeds ? "true" : "false")}"));
+        foreach (var problem in catalog.Problems)
         {
             await terminal.Errors.WriteLineAsync($"milena: {SafeText.Line(problem)}");
         }
 
-        return all;
+        return catalog;
     }
 
     public void Dispose() => worker.Dispose();
+
+    private static string DescribeInstallation(PluginPackageInfo package)
+    {
+        if (package.InstalledBy is null)
+        {
+            return "on this node alone";
+        }
+
+        var readyNodes = package.Nodes.Where(node => node.Problem is null).Select(node => node.Id).ToList();
+        var nodeList = readyNodes.Count == 0 ? "none" : string.Join(", ", readyNodes);
+        return $"for the cluster by {package.InstalledBy}; nodes that have it ready: {nodeList}";
+    }
 
     private async Task<int> PrintAsync(List<PluginPackageInfo> packages)
     {
         foreach (var package in packages)
         {
-            var ready = package.Nodes.Where(node => node.Problem is null).Select(node => node.Id).ToList();
-            var where = package.InstalledBy is null
-                ? "on this node alone"
-                : $"for the cluster by {package.InstalledBy}; nodes that have it ready: {(ready.Count == 0 ? "none" : string.Join(", ", ready))}";
             string[] lines =
             [
-                $"{package.Id} {package.Version} is installed {where}",
+                $"{package.Id} {package.Version} is installed {DescribeInstallation(package)}",
                 .. package.Classes.Select(plugin => $"  {plugin.Kind} {plugin.Class}"),
                 .. package.Nodes.Where(node => node.Problem is not null).Select(node => $"  cannot be used on node {node.Id}: {node.Problem}"),
             ];

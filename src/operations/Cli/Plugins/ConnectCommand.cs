@@ -49,21 +49,32 @@ public abstract class ConnectCommand(PluginHost host) : ICommand
     /// <summary>The folders that a node with the same configuration looks into.</summary>
     private protected IReadOnlyList<string> PluginPathOf(Arguments arguments)
     {
-        if (arguments.Find(Plugins) is { Length: > 0 } given)
+        if (arguments.Find(Plugins) is { Length: > 0 } folders)
         {
-            return host.ListOf(given);
+            return host.ListOf(folders);
         }
 
-        string[] own =
-        [
-            .. new[] { Config, Data }.Where(option => arguments.Find(option) is not null)
-                .SelectMany(option => new[] { option, arguments.Get(option) })
-        ];
-        return host.PathOfNode(own);
+        List<string> nodeArguments = [];
+        foreach (var option in new[] { Config, Data })
+        {
+            if (arguments.Find(option) is not null)
+            {
+                nodeArguments.AddRange([option, arguments.Get(option)]);
+            }
+        }
+
+        return host.PathOfNode([.. nodeArguments]);
     }
 
     /// <summary>Splits <c>NAME:VERSION</c>.</summary>
     /// <returns>The version is null if the word has none.</returns>
-    private protected static (string Id, string? Version) Split(string word) =>
-        word.Split(':', 2) is [var id, { Length: > 0 } version] ? (id, version) : (word.TrimEnd(':'), null);
+    private protected static (string Id, string? Version) Split(string word)
+    {
+        if (word.Split(':', 2) is [var id, { Length: > 0 } version])
+        {
+            return (id, version);
+        }
+
+        return (word.TrimEnd(':'), null);
+    }
 }

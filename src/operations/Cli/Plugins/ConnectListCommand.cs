@@ -23,9 +23,11 @@ public sealed class ConnectListCommand(PluginHost host) : ConnectCommand(host)
         """;
 
     /// <summary>Lists a plug-in's classes by the names that configurations use, and any problem with loading.</summary>
-    internal static IEnumerable<string> Describe(PluginFolder folder) =>
-        folder.Plugins.Select(plugin => $"{BuiltInPackages.KindOf(plugin.Kind)} {plugin.ClassName}")
-            .Concat(folder.Problem is { } problem ? [$"cannot be loaded: {problem}"] : []);
+    internal static IEnumerable<string> Describe(PluginFolder folder)
+    {
+        var classes = folder.Plugins.Select(plugin => $"{BuiltInPackages.KindOf(plugin.Kind)} {plugin.ClassName}");
+        return folder.Problem is null ? classes : classes.Append($"cannot be loaded: {folder.Problem}");
+    }
 
     private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
@@ -42,8 +44,8 @@ public sealed class ConnectListCommand(PluginHost host) : ConnectCommand(host)
         var folders = new PluginCatalog([], paths).Folders;
         foreach (var folder in folders)
         {
-            await terminal.Output.WriteLineAsync(
-                packages.TryGetValue(folder.Path, out var package) ? $"{package.Id} {package.Version}" : folder.Path);
+            var title = packages.TryGetValue(folder.Path, out var package) ? $"{package.Id} {package.Version}" : folder.Path;
+            await terminal.Output.WriteLineAsync(title);
             foreach (var line in Describe(folder))
             {
                 await terminal.Output.WriteLineAsync($"  {line}");

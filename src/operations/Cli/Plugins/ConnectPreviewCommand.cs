@@ -34,9 +34,7 @@ public sealed class ConnectPreviewCommand(PluginHost host) : ConnectCommand(host
     private protected override async Task<int> WorkAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
         var options = Read(arguments, Count);
-        var count = options.Find(Count) is not { } text ? DefaultCount
-            : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var given) && given > 0 ? given
-            : throw new CommandException($"'{text}' is no value for {Count}: it takes a whole number from 1 on.");
+        var count = ReadCount(options);
         var file = options.TheWord("FILE");
         var (settings, name) = ConnectorFile.Read(file, terminal.Errors.WriteLine);
         if (name is not null)
@@ -62,13 +60,34 @@ public sealed class ConnectPreviewCommand(PluginHost host) : ConnectCommand(host
             return ExitCodes.Success;
         }
 
-        var shown = 0;
+        return await PrintSourceRecordsAsync(preview, count, terminal);
+    }
+
+    private static int ReadCount(Arguments options)
+    {
+        if (options.Find(Count) is not { } text)
+        {
+            return DefaultCount;
+        }
+
+        if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var count) || count <= 0)
+        {
+            throw new CommandException($"'{text}' is no value for {Count}: it takes a whole number from 1 on.");
+        }
+
+        return count;
+    }
+
+    /// <returns>The exit code.</returns>
+    private static async Task<int> PrintSourceRecordsAsync(ConnectorPreview preview, int count, Terminal terminal)
+    {
+        var printedRecords = 0;
         try
         {
             await foreach (var record in preview.ReadAsync(count, Timeout, CancellationToken.None))
             {
                 await terminal.Output.WriteLineAsync(record.ToString());
-                shown++;
+                printedRecords++;
             }
         }
         catch (Exception e)
@@ -77,6 +96,6 @@ public sealed class ConnectPreviewCommand(PluginHost host) : ConnectCommand(host
             throw new ConnectException($"The connector has failed: {preview.Hide(e.Message)}", e);
         }
 
-        return shown > 0 && preview.DroppedRecords == 0 ? ExitCodes.Success : ExitCodes.Failure;
+        return printedRecords > 0 && preview.DroppedRecords == 0 ? ExitCodes.Success : ExitCodes.Failure;
     }
 }

@@ -30,33 +30,33 @@ public sealed class ConnectSearchCommand(PluginHost host) : ConnectCommand(host)
         var options = Read(arguments, Type, Support, Source, ClusterPackages.Option);
         var kind = Choice(options, Type, PluginPackage.AllKinds);
         var support = Choice(options, Support, [BuiltIn, Community]);
-        List<PluginPackage> found;
+        List<PluginPackage> found = [];
         var hasProblems = false;
         using var cluster = ClusterPackages.Open(options, terminal);
         if (cluster is not null)
         {
-            var all = await cluster.FindAsync(withFeeds: true);
-            hasProblems = all.Problems.Count > 0;
-            found =
-            [
-                .. all.Packages.Where(package => package.Fits(kind, support, options.Words)).Select(package => new PluginPackage(
-                    package.Id, package.Version, package.Description, package.Kinds, package.Support == BuiltIn
-                        ? SupportLevel.BuiltIn
-                        : SupportLevel.Community)),
-            ];
+            var catalog = await cluster.FindAsync(withFeeds: true);
+            hasProblems = catalog.Problems.Count > 0;
+            foreach (var package in catalog.Packages.Where(package => package.Fits(kind, support, options.Words)))
+            {
+                var level = package.Support == BuiltIn ? SupportLevel.BuiltIn : SupportLevel.Community;
+                found.Add(new PluginPackage(package.Id, package.Version, package.Description, package.Kinds, level));
+            }
         }
-        else
+        else if (support != Community)
         {
-            found = support == Community ? []
-                : [.. BuiltInPackages.List(Host.BuiltIn()).Where(entry => Fits(entry.Package, entry.Classes)).Select(entry => entry.Package)];
+            found.AddRange(BuiltInPackages.List(Host.BuiltIn())
+                .Where(entry => MatchesSearch(entry.Package, entry.Classes))
+                .Select(entry => entry.Package));
         }
 
-        if (cluster is null && (support != BuiltIn || options.All(Source).Count > 0))
+        var searchesFeeds = support != BuiltIn || options.All(Source).Count > 0;
+        if (cluster is null && searchesFeeds)
         {
             using var hub = new PluginHub(options.All(Source));
             var (packages, problems) = await hub.FindAsync();
             found.AddRange(
-                packages.Where(package => Fits(package, "") && !found.Exists(known => known.Id == package.Id && known.Version == package.Version)));
+                packages.Where(package => MatchesSearch(package, "") && !found.Exists(known => known.Id == package.Id && known.Version == package.Version)));
             foreach (var problem in problems)
             {
                 await terminal.Errors.WriteLineAsync($"milena: {problem.Message}");
@@ -70,22 +70,39 @@ public sealed class ConnectSearchCommand(PluginHost host) : ConnectCommand(host)
             return hasProblems ? ExitCodes.Unreachable : ExitCodes.Failure;
         }
 
-        var nameWidth = found.Max(package => package.Id.Length);
-        var versionWidth = found.Max(package => package.Version.Length);
-        foreach (var package in found.OrderBy(pluginPackage => pluginPackage.Support)
-            .ThenBy(pluginPackage => pluginPackage.Id, StringComparer.OrdinalIgnoreCase))
-        {
-            var level = package.Support == SupportLevel.BuiltIn ? "built in" : Community;
-            await terminal.Output.WriteLineAsync($"{package.Id.PadRight(nameWidth)}  {package.Version.PadRight(versionWidth)}  {level,-9}  {string.Join(", ", package.Kinds),-20}  {package.Description}".TrimEnd());
-        }
-
+        await PrintPackagesAsync(found, terminal);
         return ExitCodes.Success;
 
-        bool Fits(PluginPackage package, string more) =>
-            (kind is null || package.Kinds.Contains(kind))
-                && (support is null || support == (package.Support == SupportLevel.BuiltIn ? BuiltIn : Community))
-            && options.Words.All(word =>
-                $"{package.Id} {package.Description} {string.Join(' ', package.Kinds)} {more}".Contains(word, StringComparison.OrdinalIgnoreCase));
+        bool MatchesSearch(PluginPackage package, string classNames)
+        {
+            if (kind is not null && !package.Kinds.Contains(kind))
+            {
+                return false;
+            }
+
+            var packageSupport = package.Support == SupportLevel.BuiltIn ? BuiltIn : Community;
+            if (support is not null && support != packageSupport)
+            {
+                return false;
+            }
+
+            var searchedText = $"{package.Id} {package.Description} {string.Join(' ', package.Kinds)} {classNames}";
+            return options.Words.All(word => searchedText.Contains(word, StringComparison.OrdinalIgnoreCase));
+        }
+    }
+
+    private static async Task PrintPackagesAsync(List<PluginPackage> packages, Terminal terminal)
+    {
+        var nameWidth = packages.Max(package => package.Id.Length);
+        var versionWidth = packages.Max(package => package.Version.Length);
+        var sorted = packages.OrderBy(package => package.Support).ThenBy(package => package.Id, StringComparer.OrdinalIgnoreCase);
+        foreach (var package in sorted)
+        {
+            var level = package.Support == SupportLevel.BuiltIn ? "built in" : Community;
+            var line = $"{package.Id.PadRight(nameWidth)}  {package.Version.PadRight(versionWidth)}  "
+                + $"{level,-9}  {string.Join(", ", package.Kinds),-20}  {package.Description}";
+            await terminal.Output.WriteLineAsync(line.TrimEnd());
+        }
     }
 
     /// <returns>Null where the option is not given.</returns>

@@ -60,12 +60,12 @@ public sealed class ConnectStandaloneCommand(PluginHost host, Func<ILoggerFactor
         };
 
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(Stopping);
-        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
-        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
+        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, HandleStopSignal);
+        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, HandleStopSignal);
         await RunAsync(worker, connectors, terminal, stop.Token);
         return ExitCodes.Success;
 
-        void Stop(PosixSignalContext signal)
+        void HandleStopSignal(PosixSignalContext signal)
         {
             signal.Cancel = true;
             stop.Cancel();

@@ -26,9 +26,9 @@ internal sealed partial record WorkerFile(ConnectOptions Options, ClientSettings
             var options = ConnectOptions.OfStandalone(
                 UserFiles.ReadSettings(file, tell).ToDictionary(setting => setting.Key, setting => (string?)setting.Value.Trim()), tell);
             var settings = options.Settings.ToDictionary();
-            if (Array.Find(Guards, name => !string.IsNullOrEmpty(settings.GetValueOrDefault(name))) is { } guard)
+            if (Array.Find(Guards, name => !string.IsNullOrEmpty(settings.GetValueOrDefault(name))) is { } unsupportedSetting)
             {
-                throw new ConfigException($"{guard} is not supported. Remove it, and let the worker listen on 127.0.0.1.");
+                throw new ConfigException($"{unsupportedSetting} is not supported. Remove it, and let the worker listen on 127.0.0.1.");
             }
 
             var client = new ClientSettings(TakeLogin(settings));
@@ -43,7 +43,7 @@ internal sealed partial record WorkerFile(ConnectOptions Options, ClientSettings
     /// <summary>Removes the settings of the cluster and the login. Kafka's files repeat them for each client, and here all share one.</summary>
     private static Dictionary<string, string> TakeLogin(Dictionary<string, string?> settings)
     {
-        var login = new Dictionary<string, string>();
+        var connectionSettings = new Dictionary<string, string>();
         foreach (var prefix in ClientPrefixes)
         {
             foreach (var (key, value) in settings.Where(setting => setting.Key.StartsWith(prefix, StringComparison.Ordinal)).ToList())
@@ -54,7 +54,7 @@ internal sealed partial record WorkerFile(ConnectOptions Options, ClientSettings
                     continue;
                 }
 
-                if (!login.TryAdd(name, value) && login[name] != value)
+                if (!connectionSettings.TryAdd(name, value) && connectionSettings[name] != value)
                 {
                     throw new ConfigException($"{key} differs from another {name} in the file. The worker has one cluster and one user.");
                 }
@@ -63,7 +63,7 @@ internal sealed partial record WorkerFile(ConnectOptions Options, ClientSettings
             }
         }
 
-        return login;
+        return connectionSettings;
     }
 
     private static IPEndPoint ListenerOf(string? listeners)
@@ -82,16 +82,28 @@ internal sealed partial record WorkerFile(ConnectOptions Options, ClientSettings
         var host = match.Groups["host"].Value.Trim('[', ']');
         try
         {
-            return new IPEndPoint(
-                host.Length == 0 ? (Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any)
-                : IPAddress.TryParse(host, out var address) ? address
-                : Dns.GetHostAddresses(host).OrderBy(ipAddress => ipAddress.AddressFamily).First(),
-                port);
+            return new IPEndPoint(ResolveHost(host), port);
         }
         catch (Exception e) when (e is SocketException or ArgumentException)
         {
             throw new ConfigException("listeners", listeners, e.Message);
         }
+    }
+
+    private static IPAddress ResolveHost(string host)
+    {
+        if (host.Length == 0)
+        {
+            return Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
+        }
+
+        if (IPAddress.TryParse(host, out var address))
+        {
+            return address;
+        }
+
+        // IPv4 sorts before IPv6.
+        return Dns.GetHostAddresses(host).OrderBy(ipAddress => ipAddress.AddressFamily).First();
     }
 
     [GeneratedRegex(@"^(bootstrap\.servers$|security\.protocol$|sasl\.|ssl\.)")]

@@ -31,12 +31,11 @@ internal static class ConsumeCommand
         var value = new Option<string?>("--value") { HelpName = "TEXT", Description = "only records whose value contains this" };
         var header =
             new Option<string?>("--header") { HelpName = "TEXT", Description = "only records with a header that contains this, written NAME=VALUE" };
-        var
-            where = new Option<string?>("--where")
-            {
-                HelpName = "CONDITION",
-                Description = "only records for which it holds, such as \"total > 100 and customer.country = 'CH'\""
-            };
+        var where = new Option<string?>("--where")
+        {
+            HelpName = "CONDITION",
+            Description = "only records for which it holds, such as \"total > 100 and customer.country = 'CH'\""
+        };
         var keyFormat = RecordOptions.Format("--key-format", "what keys are", Formats);
         var valueFormat = RecordOptions.Format("--value-format", "what values are", Formats);
         var valuesOnly = new Option<bool>("--values-only") { Description = "write each value as it is, and nothing else" };
@@ -72,8 +71,8 @@ internal static class ConsumeCommand
                 }
                 else
                 {
-                    await foreach (var record in reader.StreamAsync(query, session.Get(follow) || !session.Has(from), session.Stopped)
-                        .ConfigureAwait(false))
+                    var follows = session.Get(follow) || !session.Has(from);
+                    await foreach (var record in reader.StreamAsync(query, follows, session.Stopped).ConfigureAwait(false))
                     {
                         output.Write(record);
                     }
@@ -93,11 +92,12 @@ internal static class ConsumeCommand
         { topic, from, last, follow, max, partitions, key, value, header, where, keyFormat, valueFormat, valuesOnly, registry };
     }
 
-    private static DropCause CauseOf(ShownRecord record) => new(
-        (record.Value is { IsUnread: true } ? record.Value : record.Key)?.Problem ?? "no schema registry responds",
-        Topic: record.Topic,
-        Partition: record.Partition,
-        Offset: record.Offset);
+    private static DropCause CauseOf(ShownRecord record)
+    {
+        var undecodedPart = record.Value is { IsUnread: true } ? record.Value : record.Key;
+        var reason = undecodedPart?.Problem ?? "no schema registry responds";
+        return new DropCause(reason, Topic: record.Topic, Partition: record.Partition, Offset: record.Offset);
+    }
 
     private static void ThrowIfIncomplete(int damagedRanges, DropReport undecoded)
     {
@@ -132,17 +132,17 @@ internal static class ConsumeCommand
         }
     }
 
-    private static RecordQuery StartAt(RecordQuery query, string? place) => place switch
+    private static RecordQuery StartAt(RecordQuery query, string? position) => position switch
     {
         null or "latest" => query with { Start = RecordStart.Newest },
         "earliest" => query with { Start = RecordStart.Oldest },
-        _ when long.TryParse(place, NumberStyles.None, CultureInfo.InvariantCulture, out var offset) =>
+        _ when long.TryParse(position, NumberStyles.None, CultureInfo.InvariantCulture, out var offset) =>
             query with { Start = RecordStart.Offset, Offset = offset },
-        _ when TimeText.TryParse(place, DateTimeOffset.UtcNow, out var time) => query with { Start = RecordStart.Time, Time = time },
+        _ when TimeText.TryParse(position, DateTimeOffset.UtcNow, out var time) => query with { Start = RecordStart.Time, Time = time },
         _ =>
             throw new CommandException(
-                $"'{place}' is no place to begin at: earliest, latest, an offset, a time such as 2026-12-24T18:00Z, or how long ago, such as 30m."
-                    + Hints.For(place, "earliest", "latest")),
+                $"'{position}' is no place to begin at: earliest, latest, an offset, a time such as 2026-12-24T18:00Z, or how long ago, such as 30m."
+                    + Hints.For(position, "earliest", "latest")),
     };
 
     private static RecordCondition? ConditionOf(string? text)

@@ -36,34 +36,35 @@ internal static class KeyCommands
 
             using var schemas = RecordOptions.Connect(session, key.Registry);
             var keys = new TopicReader(session.Client, schemas).Keys;
-            var bytes = await key.BytesAsync(session, schemas).ConfigureAwait(false);
+            var keyBytes = await key.BytesAsync(session, schemas).ConfigureAwait(false);
+            var keyFormat = session.Get(key.Format);
+            var keyHasSchema = keyFormat is ProduceCommand.BySchema or ProduceCommand.AsShown;
             var query = new RecordQuery(session.Get(key.Topic))
             {
-                KeyFormat = session.Get(key.Format) is ProduceCommand.BySchema or ProduceCommand.AsShown
-                    ? PartFormat.Automatic
-                    : RecordOptions.Read(session.Get(key.Format)),
+                KeyFormat = keyHasSchema ? PartFormat.Automatic : RecordOptions.Read(keyFormat),
                 ValueFormat = RecordOptions.Read(session.Get(valueFormat)),
             };
             using var output = new RecordOutput(
                 session.Terminal, session.Output.IsJson, session.Get(valuesOnly), keepsBytes: !session.Has(valueFormat));
-            var left = session.Get(max) ?? long.MaxValue;
-            var next = session.Get(latest) ? null : (long?)(session.Get(from) ?? 0);
-            var last = long.MaxValue;
+            var recordsLeft = session.Get(max) ?? long.MaxValue;
+            var firstVersion = session.Get(from) ?? 0;
+            long? nextVersion = session.Get(latest) ? null : firstVersion;
+            var lastVersion = long.MaxValue;
             do
             {
-                var page = await keys.ReadAsync(query with { MaxRecords = (int)Math.Min(left, PageRecords) }, bytes, next, session.Stopped)
+                var page = await keys.ReadAsync(query with { MaxRecords = (int)Math.Min(recordsLeft, PageRecords) }, keyBytes, nextVersion, session.Stopped)
                     .ConfigureAwait(false);
                 // The output ends at the version of the first page, however fast the key grows.
-                last = Math.Min(last, page.Version);
-                foreach (var record in page.Records.Where(record => record.Offset <= last))
+                lastVersion = Math.Min(lastVersion, page.Version);
+                foreach (var record in page.Records.Where(record => record.Offset <= lastVersion))
                 {
                     output.Write(record);
                 }
 
-                left -= page.Records.Count;
-                next = page.NextVersion;
+                recordsLeft -= page.Records.Count;
+                nextVersion = page.NextVersion;
             }
-            while (next <= last && left > 0);
+            while (nextVersion is not null && nextVersion <= lastVersion && recordsLeft > 0);
         }, "A record's version is its offset.")
         { key.Topic, key.Key, from, latest, max, key.Format, valueFormat, valuesOnly, key.Registry };
     }
@@ -74,9 +75,9 @@ internal static class KeyCommands
         return new ClusterCommand("version", "print the version of a key", async session =>
         {
             using var schemas = RecordOptions.Connect(session, key.Registry);
-            var bytes = await key.BytesAsync(session, schemas).ConfigureAwait(false);
+            var keyBytes = await key.BytesAsync(session, schemas).ConfigureAwait(false);
             var page = await session.Client.Keys
-                .ReadPageAsync<byte[], byte[]>(session.Get(key.Topic), bytes, maxRecords: 0, cancellation: session.Stopped).ConfigureAwait(false);
+                .ReadPageAsync<byte[], byte[]>(session.Get(key.Topic), keyBytes, maxRecords: 0, cancellation: session.Stopped).ConfigureAwait(false);
             session.Output.Done(FormattableString.Invariant($"{page.Version}"), ("version", page.Version));
         }, "A key without records has a version too, which an append can expect.")
         { key.Topic, key.Key, key.Format, key.Registry };
@@ -115,26 +116,33 @@ internal static class KeyCommands
             }
 
             var appendId = session.Get(id);
-            var shared = session.Get(headers)!.Select(ProduceCommand.HeaderOf).ToList();
+            var recordHeaders = session.Get(headers)!.Select(ProduceCommand.HeaderOf).ToList();
             var topic = session.Get(key.Topic);
             using var schemas = RecordOptions.Connect(session, key.Registry);
-            var bytes = await key.BytesAsync(session, schemas).ConfigureAwait(false);
-            List<KeyRecord<byte[]>> records = [new(null, shared)];
+            var keyBytes = await key.BytesAsync(session, schemas).ConfigureAwait(false);
+            List<KeyRecord<byte[]>> records = [new(null, recordHeaders)];
             if (!session.Get(delete))
             {
                 var format = session.Get(valueFormat);
                 var encode = await ProduceCommand.PartAsync(new RecordWriter(session.Client, schemas), topic, isKey: false, format, session.Stopped)
                     .ConfigureAwait(false);
-                var encoded = session.Has(values)
-                    ? session.Get(values)!.Select(value => Parsed("--value", () => encode(value)))
-                    : ReadLines(session, session.Get(file), encode, ProduceCommand.SkipsBlankLines(format));
-                records = [.. encoded.Select(value => new KeyRecord<byte[]>(value, shared))];
+                IEnumerable<byte[]> encoded;
+                if (session.Has(values))
+                {
+                    encoded = session.Get(values)!.Select(value => Parsed("--value", () => encode(value)));
+                }
+                else
+                {
+                    encoded = ReadLines(session, session.Get(file), encode, ProduceCommand.SkipsBlankLines(format));
+                }
+
+                records = [.. encoded.Select(value => new KeyRecord<byte[]>(value, recordHeaders))];
             }
 
             try
             {
                 var version = await session.Client.Keys
-                    .AppendRecordsAsync(topic, bytes, expected, records, appendId: appendId, cancellation: session.Stopped).ConfigureAwait(false);
+                    .AppendRecordsAsync(topic, keyBytes, expected, records, appendId: appendId, cancellation: session.Stopped).ConfigureAwait(false);
                 session.Output.Done($"Appended. The new version is {version}.", ("conflict", false), ("version", version));
             }
             catch (VersionConflictException e) when (session.Output.IsJson)

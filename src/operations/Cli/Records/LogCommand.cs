@@ -20,13 +20,17 @@ internal static class LogCommand
         {
             using var schemas = RecordOptions.Connect(session, registry);
             var decoder = new RecordDecoder(schemas);
-            var damaged = 0;
+            var damagedBatches = 0;
             foreach (var file in session.Get(paths).SelectMany(FilesOf))
             {
                 var (topic, partition) = PartitionOf(file);
                 await foreach (var batch in ReadAsync(file).ConfigureAwait(false))
                 {
-                    damaged += batch.Problem is null ? 0 : 1;
+                    if (batch.Problem is not null)
+                    {
+                        damagedBatches++;
+                    }
+
                     if (!session.Get(records) || batch.Problem is not null)
                     {
                         Write(session, file, batch);
@@ -40,26 +44,39 @@ internal static class LogCommand
                 }
             }
 
-            if (damaged > 0)
+            if (damagedBatches > 0)
             {
-                throw new CommandException($"The output lacks the records of damaged batches. Batches skipped: {damaged}.", ExitCodes.Failure);
+                throw new CommandException($"The output lacks the records of damaged batches. Batches skipped: {damagedBatches}.", ExitCodes.Failure);
             }
         }, "It needs no broker. The exit code is 1 where a batch is damaged.") { paths, records, registry };
     }
 
-    private static IEnumerable<string> FilesOf(string path) =>
-        Directory.Exists(path) ? Directory.EnumerateFiles(path, "*.log").Order(StringComparer.Ordinal)
-        : File.Exists(path) ? [path]
-        : throw new CommandException($"There is no file or directory {path}.");
+    private static IEnumerable<string> FilesOf(string path)
+    {
+        if (Directory.Exists(path))
+        {
+            return Directory.EnumerateFiles(path, "*.log").Order(StringComparer.Ordinal);
+        }
+
+        if (!File.Exists(path))
+        {
+            throw new CommandException($"There is no file or directory {path}.");
+        }
+
+        return [path];
+    }
 
     /// <summary>Takes the topic and partition from the directory's name, as brokers form it.</summary>
     private static (string Topic, int Partition) PartitionOf(string file)
     {
         var directory = Path.GetFileName(Path.GetDirectoryName(Path.GetFullPath(file))) ?? "";
         var dash = directory.LastIndexOf('-');
-        return dash > 0 && int.TryParse(directory.AsSpan(dash + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var partition)
-            ? (directory[..dash], partition)
-            : (directory, 0);
+        if (dash > 0 && int.TryParse(directory.AsSpan(dash + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var partition))
+        {
+            return (directory[..dash], partition);
+        }
+
+        return (directory, 0);
     }
 
     private static async IAsyncEnumerable<LogBatch> ReadAsync(string file)
@@ -86,28 +103,49 @@ internal static class LogCommand
     private static void Write(Session session, string file, LogBatch batch)
     {
         var header = batch.Header;
-        var kind = header.IsControl ? "marker" : header.IsTransactional ? "transactional" : "records";
+        var kind = header switch
+        {
+            { IsControl: true } => "marker",
+            { IsTransactional: true } => "transactional",
+            _ => "records",
+        };
+        var sizeInBytes = header.BatchLength > 0 ? header.SizeInBytes : 0;
         session.Output.Done(
-            batch.Problem is null
-                ? string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"{header.BaseOffset}-{header.LastOffset}  {header.RecordCount} {kind}  {header.SizeInBytes} B at {batch.Position}  "
-                        + $"{header.Codec.ToString().ToLowerInvariant()}  epoch "
-                        + $"{header.LeaderEpoch}"
-                        + $"{(header.HasProducerId ? $"  producer {header.ProducerId}/{header.ProducerEpoch} from {header.BaseSequence}" : "")}")
-                : $"{file}, byte {batch.Position}: {batch.Problem}",
+            FormatBatch(file, batch, kind),
             ("file", file),
             ("position", batch.Position),
             ("firstOffset", header.BaseOffset),
             ("lastOffset", header.LastOffset),
             ("records", header.RecordCount),
             ("kind", kind),
-            ("bytes", header.BatchLength > 0 ? header.SizeInBytes : 0),
+            ("bytes", sizeInBytes),
             ("compression", header.Codec.ToString().ToLowerInvariant()),
             ("leaderEpoch", header.LeaderEpoch),
-            ("producerId", header.HasProducerId ? header.ProducerId : null),
-            ("producerEpoch", header.HasProducerId ? header.ProducerEpoch : null),
-            ("firstSequence", header.HasProducerId ? header.BaseSequence : null),
+            ("producerId", NullWithoutProducer(header.ProducerId)),
+            ("producerEpoch", NullWithoutProducer(header.ProducerEpoch)),
+            ("firstSequence", NullWithoutProducer(header.BaseSequence)),
             ("problem", batch.Problem));
+
+        object? NullWithoutProducer(object value) => header.HasProducerId ? value : null;
+    }
+
+    private static string FormatBatch(string file, LogBatch batch, string kind)
+    {
+        if (batch.Problem is not null)
+        {
+            return $"{file}, byte {batch.Position}: {batch.Problem}";
+        }
+
+        var header = batch.Header;
+        var line = string.Create(
+            CultureInfo.InvariantCulture,
+            $"{header.BaseOffset}-{header.LastOffset}  {header.RecordCount} {kind}  {header.SizeInBytes} B at {batch.Position}  "
+                + $"{header.Codec.ToString().ToLowerInvariant()}  epoch {header.LeaderEpoch}");
+        if (header.HasProducerId)
+        {
+            line += $"  producer {header.ProducerId}/{header.ProducerEpoch} from {header.BaseSequence}";
+        }
+
+        return line;
     }
 }

@@ -40,7 +40,9 @@ internal static class ProduceCommand
         var registry = RecordOptions.Registry();
         return new ClusterCommand("produce", "write records to a topic", async session =>
         {
-            if (session.Get(delete) && (session.Get(key) is null || session.Has(value) || session.Has(file)))
+            var hasValues = session.Has(value) || session.Has(file);
+            var canDelete = session.Get(key) is not null && !hasValues;
+            if (session.Get(delete) && !canDelete)
             {
                 throw new CommandException("--delete needs --key, and goes with neither --value nor --file.");
             }
@@ -55,45 +57,48 @@ internal static class ProduceCommand
             var name = session.Get(topic);
             // Fail now if the topic is missing. A producer would wait for it to be created.
             await session.Admin.DescribeTopicAsync(name, cancellation: session.Stopped).ConfigureAwait(false);
-            var keys = await PartAsync(writer, name, isKey: true, session.Get(keyFormat), session.Stopped).ConfigureAwait(false);
-            var values = await PartAsync(writer, name, isKey: false, session.Get(valueFormat), session.Stopped).ConfigureAwait(false);
-            var shared = session.Get(headers)!.Select(HeaderOf).ToList();
-            var isOne = session.Get(delete) || session.Has(value);
-            using var input = isOne ? null : new RecordLines(session.Get(file), session.Terminal);
-            var skipsBlank = !isOne && SkipsBlankLines(session.Get(valueFormat));
+            var encodeKey = await PartAsync(writer, name, isKey: true, session.Get(keyFormat), session.Stopped).ConfigureAwait(false);
+            var encodeValue = await PartAsync(writer, name, isKey: false, session.Get(valueFormat), session.Stopped).ConfigureAwait(false);
+            var recordHeaders = session.Get(headers)!.Select(HeaderOf).ToList();
+            var isSingleRecord = session.Get(delete) || session.Has(value);
+            using var input = isSingleRecord ? null : new RecordLines(session.Get(file), session.Terminal);
             var sent = new SentRecords();
             var line = 0L;
-            string? mistake = null;
+            string? inputError = null;
 
-            IEnumerable<(byte[]? Key, byte[]? Value)> Records()
+            IEnumerable<(byte[]? Key, byte[]? Value)> EncodeRecords()
             {
                 line = 1;
-                foreach (var text in input?.Read() ?? [session.Get(delete) ? null : session.Get(value)])
+                var singleValue = session.Get(delete) ? null : session.Get(value);
+                foreach (var text in input?.Read() ?? [singleValue])
                 {
-                    if (!IsSkipped(text))
+                    if (isSingleRecord || !IsSkippedLine(text, session.Get(separator), session.Get(valueFormat)))
                     {
-                        var (ownKey, content) = Split(text, session.Get(separator));
-                        yield return ((ownKey ?? session.Get(key)) is { } given ? keys(given) : null, content is null ? null : values(content));
+                        var (keyText, valueText) = Split(text, session.Get(separator));
+                        keyText ??= session.Get(key);
+                        var keyBytes = keyText is null ? null : encodeKey(keyText);
+                        var valueBytes = valueText is null ? null : encodeValue(valueText);
+                        yield return (keyBytes, valueBytes);
                     }
 
                     line++;
                 }
             }
 
-            bool IsSkipped(string? text) => !isOne && string.IsNullOrWhiteSpace(text)
-                && (session.Get(separator) is { Length: > 0 } between ? !text!.Contains(between, StringComparison.Ordinal) : skipsBlank);
-
             try
             {
                 // A file is checked whole, so that it can be corrected and sent again without duplicates.
-                foreach (var _ in input is { CanRepeat: true } ? Records() : [])
+                if (input is { CanRepeat: true })
                 {
-                    session.Stopped.ThrowIfCancellationRequested();
+                    foreach (var _ in EncodeRecords())
+                    {
+                        session.Stopped.ThrowIfCancellationRequested();
+                    }
                 }
 
-                foreach (var (keyBytes, valueBytes) in Records())
+                foreach (var (keyBytes, valueBytes) in EncodeRecords())
                 {
-                    await sent.AddAsync(line, writer.SendAsync(name, keyBytes, valueBytes, shared, session.Get(partition), session.Stopped))
+                    await sent.AddAsync(line, writer.SendAsync(name, keyBytes, valueBytes, recordHeaders, session.Get(partition), session.Stopped))
                         .ConfigureAwait(false);
                     if (sent.Refused is not null)
                     {
@@ -101,28 +106,26 @@ internal static class ProduceCommand
                     }
                 }
             }
+            catch (FormatException e) when (!isSingleRecord && e.InnerException is JsonException json)
+            {
+                inputError = $"The text is no JSON: {TextPlace.ReasonOf(json)}";
+            }
             catch (FormatException e)
             {
-                mistake = !isOne && e.InnerException is JsonException json ? $"The text is no JSON: {TextPlace.ReasonOf(json)}" : e.Message;
+                inputError = e.Message;
             }
             catch (EncodingException)
             {
-                mistake = "It is not in UTF-8. Save a text as UTF-8. "
+                inputError = "It is not in UTF-8. Save a text as UTF-8. "
                     + "Write other bytes as hex or base64, and name that with --value-format or --key-format.";
             }
 
             await sent.SettleAsync().ConfigureAwait(false);
-            if (sent.Refused is var (rejectedLine, reason))
+            ThrowIfRejected(sent, isSingleRecord);
+            if (inputError is not null)
             {
-                var behind = sent.Written > sent.WrittenBefore ? $" {Count(sent.Written - sent.WrittenBefore, "behind")}" : "";
-                throw new CommandException(
-                    isOne ? ErrorText.Of(reason) : $"Line {rejectedLine}: {ErrorText.Of(reason)} {Count(sent.WrittenBefore, "before")}{behind}",
-                    ExitCodes.Failure);
-            }
-
-            if (mistake is not null)
-            {
-                throw new CommandException(isOne ? mistake : $"Line {line}: {mistake} {Count(sent.Written, "before")}");
+                var message = isSingleRecord ? inputError : $"Line {line}: {inputError} {Count(sent.Written, "before")}";
+                throw new CommandException(message);
             }
 
             session.Output.Done($"Wrote {ErrorText.Count(sent.Written, "record")} to '{name}'.", ("topic", name), ("records", sent.Written));
@@ -135,9 +138,55 @@ internal static class ProduceCommand
     /// <summary>A blank line is an empty value where the format has one, and is passed over elsewhere.</summary>
     public static bool SkipsBlankLines(string? format) => format is not (null or "text" or "hex" or "base64");
 
+    private static bool IsSkippedLine(string? line, string? separator, string? valueFormat)
+    {
+        if (!string.IsNullOrWhiteSpace(line))
+        {
+            return false;
+        }
+
+        if (string.IsNullOrEmpty(separator))
+        {
+            return SkipsBlankLines(valueFormat);
+        }
+
+        // The separator may be white space itself, such as a tab.
+        return !line!.Contains(separator, StringComparison.Ordinal);
+    }
+
+    private static void ThrowIfRejected(SentRecords sent, bool isSingleRecord)
+    {
+        if (sent.Refused is not { } rejected)
+        {
+            return;
+        }
+
+        var reason = ErrorText.Of(rejected.Reason);
+        if (isSingleRecord)
+        {
+            throw new CommandException(reason, ExitCodes.Failure);
+        }
+
+        var message = $"Line {rejected.Line}: {reason} {Count(sent.WrittenBefore, "before")}";
+        if (sent.Written > sent.WrittenBefore)
+        {
+            message += $" {Count(sent.Written - sent.WrittenBefore, "behind")}";
+        }
+
+        throw new CommandException(message, ExitCodes.Failure);
+    }
+
     /// <summary>Says how many records were written before or after a line that failed.</summary>
-    private static string Count(long written, string where) =>
-        written == 0 ? "Nothing was written." : $"{ErrorText.Count(written, "record")} {where} it {(written == 1 ? "was" : "were")} written.";
+    private static string Count(long written, string where)
+    {
+        if (written == 0)
+        {
+            return "Nothing was written.";
+        }
+
+        var verb = written == 1 ? "was" : "were";
+        return $"{ErrorText.Count(written, "record")} {where} it {verb} written.";
+    }
 
     public static async Task<Func<string, byte[]>> PartAsync(
         RecordWriter writer, string topic, bool isKey, string? format, CancellationToken cancellation)
@@ -149,10 +198,14 @@ internal static class ProduceCommand
 
         try
         {
-            var schema = await writer.FindSchemaAsync(topic, isKey, cancellation).ConfigureAwait(false)
-                ?? throw new CommandException(
-                    $"No schema is registered for the {(isKey ? "keys" : "values")} of '{topic}', under '{topic}-{(isKey ? "key" : "value")}'.",
-                    ExitCodes.Failure);
+            var schema = await writer.FindSchemaAsync(topic, isKey, cancellation).ConfigureAwait(false);
+            if (schema is null)
+            {
+                var part = isKey ? "key" : "value";
+                throw new CommandException(
+                    $"No schema is registered for the {part}s of '{topic}', under '{topic}-{part}'.", ExitCodes.Failure);
+            }
+
             return text => RecordWriter.Encode(text, RecordWriter.FormatOf(schema), schema, isShown: format == AsShown);
         }
         catch (RegistryException e)
@@ -182,12 +235,12 @@ internal static class ProduceCommand
             return (null, line);
         }
 
-        var at = line.IndexOf(separator, StringComparison.Ordinal);
-        if (at < 0)
+        var separatorIndex = line.IndexOf(separator, StringComparison.Ordinal);
+        if (separatorIndex < 0)
         {
             throw new FormatException($"There is no '{separator}' between key and value.");
         }
 
-        return (line[..at], line[(at + separator.Length)..]);
+        return (line[..separatorIndex], line[(separatorIndex + separator.Length)..]);
     }
 }

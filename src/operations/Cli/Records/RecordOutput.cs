@@ -26,9 +26,13 @@ internal sealed class RecordOutput(Terminal terminal, bool isJson, bool valuesOn
 
         Warn(record.Key);
         Warn(record.Value);
-        if (!valuesOnly || isJson)
+        if (isJson)
         {
-            terminal.Output.WriteLine(isJson ? RecordExport.JsonLine(record) : RecordOptions.Line(record));
+            terminal.Output.WriteLine(RecordExport.JsonLine(record));
+        }
+        else if (!valuesOnly)
+        {
+            terminal.Output.WriteLine(RecordOptions.Line(record));
         }
         else if (terminal.OpenBytes is not { } open)
         {
@@ -51,7 +55,12 @@ internal sealed class RecordOutput(Terminal terminal, bool isJson, bool valuesOn
 
     private void Warn(ShownPart? part)
     {
-        if (part is { SchemaId: not null, Problem: { } problem } && _warnings.Count < MaxWarnings && _warnings.Add(problem))
+        if (part is not { SchemaId: not null, Problem: { } problem } || _warnings.Count >= MaxWarnings)
+        {
+            return;
+        }
+
+        if (_warnings.Add(problem))
         {
             var hint = part.LacksSchema ? " --registry names a schema registry." : "";
             terminal.Errors.WriteLine($"{CommandTree.Program}: {SafeText.Line(problem.TrimEnd('.'))}. Its bytes are shown instead.{hint}");

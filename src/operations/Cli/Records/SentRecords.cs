@@ -22,7 +22,7 @@ internal sealed class SentRecords
     public async ValueTask AddAsync(long line, Task<RecordPosition> writing)
     {
         _open.Enqueue((line, writing));
-        while (_open.Count > MaxOpen || (_open.TryPeek(out var first) && first.Writing.IsCompleted))
+        while (_open.Count > MaxOpen || IsOldestCompleted())
         {
             await SettleFirstAsync().ConfigureAwait(false);
         }
@@ -36,6 +36,8 @@ internal sealed class SentRecords
             await SettleFirstAsync().ConfigureAwait(false);
         }
     }
+
+    private bool IsOldestCompleted() => _open.TryPeek(out var oldest) && oldest.Writing.IsCompleted;
 
     private async Task SettleFirstAsync()
     {

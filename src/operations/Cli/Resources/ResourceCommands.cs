@@ -18,6 +18,8 @@ internal static class ResourceCommands
     /// <summary>How long the nodes may take to hear of the changes.</summary>
     private static readonly TimeSpan Settling = TimeSpan.FromSeconds(15);
 
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
+
     public static Command CreatePlan()
     {
         var options = new PlanArguments();
@@ -25,8 +27,14 @@ internal static class ResourceCommands
         return new ClusterCommand("plan", "show what it takes to give a cluster the resources of a file", session => options.RunAsync(session, run =>
         {
             Show(session, run.Plan.Changes);
-            Print(session, run.Plan.Changes.Count == 0 ? "Nothing would change." : $"The plan: {Summary(run.Plan.Changes)}.");
-            return Task.FromResult(run.Plan.Changes.Count > 0 && session.Get(exitCode) ? ExitCodes.Differs : ExitCodes.Success);
+            if (run.Plan.Changes.Count == 0)
+            {
+                Print(session, "Nothing would change.");
+                return Task.FromResult(ExitCodes.Success);
+            }
+
+            Print(session, $"The plan: {Summary(run.Plan.Changes)}.");
+            return Task.FromResult(session.Get(exitCode) ? ExitCodes.Differs : ExitCodes.Success);
         }), "It changes nothing, and ends with 1 if the file asks for something that cannot be done. 'milena export' shows what a file looks like.")
         { options.File, options.All, exitCode };
     }
@@ -103,7 +111,8 @@ internal static class ResourceCommands
             return ExitCodes.Success;
         }
 
-        if (changes.Where(change => change.Loss is not null).ToList() is { Count: > 0 } losses && !session.Get(yes))
+        var losses = changes.Where(change => change.Loss is not null).ToList();
+        if (losses.Count > 0 && !session.Get(yes))
         {
             session.Warn(losses.Select(change => $"{WordOf(change)} {change.Title}: {change.Loss}"));
             session.Confirm(yes, "This cannot be undone.");
@@ -113,10 +122,10 @@ internal static class ResourceCommands
         var stopped = session.Stopped;
         foreach (var (done, change) in changes.Index())
         {
-            var rest = $"\n{done} of {ErrorText.Count(changes.Count, "change")} were made, as listed. Apply the file again for the others.";
+            var progressNote = $"\n{done} of {ErrorText.Count(changes.Count, "change")} were made, as listed. Apply the file again for the others.";
             if (stopped.IsCancellationRequested)
             {
-                throw new CommandException($"Stopped.{rest}", ExitCodes.Failure);
+                throw new CommandException($"Stopped.{progressNote}", ExitCodes.Failure);
             }
 
             try
@@ -125,7 +134,7 @@ internal static class ResourceCommands
             }
             catch (Exception e) when (IsServerError(e))
             {
-                throw Failure($"Cannot {WordOf(change)} {change.Title}: ", e, run.Secrets, rest);
+                throw Failure($"Cannot {WordOf(change)} {change.Title}: ", e, run.Secrets, progressNote);
             }
 
             Show(session, [change]);
@@ -139,28 +148,31 @@ internal static class ResourceCommands
     /// <summary>Waits until the servers report the changes, so that the next command finds them.</summary>
     private static async Task SettleAsync(Session session, FileRun run, CancellationToken stopped)
     {
-        for (var waited = Stopwatch.StartNew(); !stopped.IsCancellationRequested; await Task.Delay(200, CancellationToken.None))
+        var waited = Stopwatch.StartNew();
+        while (!stopped.IsCancellationRequested)
         {
-            string left;
+            string pendingChanges;
             try
             {
-                left = string.Join(", ", (await run.PlanAgainAsync()).Changes.Select(change => change.Title));
+                pendingChanges = string.Join(", ", (await run.PlanAgainAsync()).Changes.Select(change => change.Title));
             }
             catch (Exception e) when (IsServerError(e))
             {
-                left = run.Secrets.Hide(e.Message);
+                pendingChanges = run.Secrets.Hide(e.Message);
             }
 
-            if (left.Length == 0)
+            if (pendingChanges.Length == 0)
             {
                 return;
             }
 
             if (waited.Elapsed > Settling)
             {
-                session.Warn([$"All changes were accepted, but the cluster does not report them as the file has them: {left}"]);
+                session.Warn([$"All changes were accepted, but the cluster does not report them as the file has them: {pendingChanges}"]);
                 return;
             }
+
+            await Task.Delay(PollInterval, CancellationToken.None);
         }
     }
 
@@ -175,9 +187,14 @@ internal static class ResourceCommands
                 ("name", change.Name),
                 ("details", change.Details),
                 ("loss", change.Loss));
-            foreach (var line in session.Output.IsJson ? [] : change.Details.Concat(change.Loss is null ? [] : [$"! {change.Loss}"]))
+            foreach (var detail in change.Details)
             {
-                session.Output.Done($"    {line}");
+                Print(session, $"    {detail}");
+            }
+
+            if (change.Loss is not null)
+            {
+                Print(session, $"    ! {change.Loss}");
             }
         }
 
@@ -195,19 +212,25 @@ internal static class ResourceCommands
 
     private static string WordOf(ResourceChange change) => change.Action.ToString().ToLowerInvariant();
 
-    private static string Summary(IEnumerable<ResourceChange> changes) => string.Join(
-        ", ",
-        changes.CountBy(change => change.Action).OrderBy(some => some.Key)
-            .Select(some => ErrorText.Count(some.Value, new[] { "addition", "update", "deletion" }[(int)some.Key])));
+    private static string Summary(IEnumerable<ResourceChange> changes)
+    {
+        string[] nounsByAction = ["addition", "update", "deletion"];
+        var counts = changes.CountBy(change => change.Action)
+            .OrderBy(count => count.Key)
+            .Select(count => ErrorText.Count(count.Value, nounsByAction[(int)count.Key]));
+        return string.Join(", ", counts);
+    }
 
     private static bool IsServerError(Exception error) => error is ClientException || ServiceConnections.IsOfService(error);
 
-    private static CommandException Failure(string before, Exception error, Secrets secrets, string after = "") => new(
-        before + secrets.Hide(error is ClientException rejection ? ErrorText.Of(rejection) : error.Message) + after,
-        ServiceConnections.IsUnreachable(error)
-            || error is ClientException { Code: ErrorCode.NetworkException or ErrorCode.RequestTimedOut or ErrorCode.SaslAuthenticationFailed }
-            ? ExitCodes.Unreachable
-            : ExitCodes.Failure);
+    private static CommandException Failure(string prefix, Exception error, Secrets secrets, string suffix = "")
+    {
+        var reason = error is ClientException rejection ? ErrorText.Of(rejection) : error.Message;
+        var isUnreachable = ServiceConnections.IsUnreachable(error)
+            || error is ClientException { Code: ErrorCode.NetworkException or ErrorCode.RequestTimedOut or ErrorCode.SaslAuthenticationFailed };
+        var exitCode = isUnreachable ? ExitCodes.Unreachable : ExitCodes.Failure;
+        return new CommandException(prefix + secrets.Hide(reason) + suffix, exitCode);
+    }
 
     private sealed record FileRun(ResourcePlan Plan, Secrets Secrets, Func<Task<ResourcePlan>> PlanAgainAsync);
 
@@ -236,7 +259,7 @@ internal static class ResourceCommands
         public async Task<int> RunAsync(Session session, Func<FileRun, Task<int>> work)
         {
             var path = session.Get(File);
-            var wanted = ResourceFile.Read(path);
+            var desiredResources = ResourceFile.Read(path);
             var secrets = new Secrets();
             var login = session.Settings.Security.Sasl is { IsDelegationToken: false, User: { Length: > 0 } user } ? user : null;
             var options = new PlanOptions(session.Get(_prune), session.Get(_secrets), session.Get(_unchecked) ? null : DryRun.Run, login)
@@ -247,7 +270,7 @@ internal static class ResourceCommands
             ResourcePlan plan;
             try
             {
-                plan = await ResourcePlan.MakeAsync(wanted, connections.Servers, options, secrets);
+                plan = await ResourcePlan.MakeAsync(desiredResources, connections.Servers, options, secrets);
             }
             catch (Exception e) when (IsServerError(e))
             {
@@ -258,21 +281,21 @@ internal static class ResourceCommands
             if (plan.Errors.Count > 0)
             {
                 var lines = plan.Errors.OrderBy(error => error.Line)
-                    .Select(error => $"{path}{(error.Line > 0 ? $", line {error.Line}" : "")}: {error.Reason}");
+                    .Select(error => $"{FormatLocation(path, error.Line)}: {error.Reason}");
                 throw new CommandException(string.Join('\n', lines.Distinct().Append("Nothing was changed.")), ExitCodes.Failure);
             }
 
             if (plan.Kept.Count > 0)
             {
-                session.Warn(
-                [
-                    $"Not in the file, and kept without --prune: {string.Join(", ", plan.Kept.Take(MaxKeptShown))}"
-                        + (plan.Kept.Count > MaxKeptShown ? $" and {plan.Kept.Count - MaxKeptShown} more." : ".")
-                ]);
+                var names = string.Join(", ", plan.Kept.Take(MaxKeptShown));
+                var ending = plan.Kept.Count > MaxKeptShown ? $" and {plan.Kept.Count - MaxKeptShown} more." : ".";
+                session.Warn([$"Not in the file, and kept without --prune: {names}{ending}"]);
             }
 
-            var again = options with { RenewsSecrets = false, DryRun = null };
-            return await work(new(plan, secrets, () => ResourcePlan.MakeAsync(wanted, connections.Servers, again, secrets)));
+            var recheckOptions = options with { RenewsSecrets = false, DryRun = null };
+            return await work(new(plan, secrets, () => ResourcePlan.MakeAsync(desiredResources, connections.Servers, recheckOptions, secrets)));
         }
+
+        private static string FormatLocation(string path, int line) => line > 0 ? $"{path}, line {line}" : path;
     }
 }

@@ -39,9 +39,10 @@ internal sealed class ResourceFile
         var set = file.Try(() => file.SetOf(UserFiles.Read(path, YamlValue.Parse)));
         if (file._errors.Count != 0)
         {
-            throw new CommandException(
-                string.Join('\n',
-                    file._errors.OrderBy(mistake => mistake.Line).Select(mistake => $"{path}, line {mistake.Line}: {mistake.Message}").Distinct()));
+            var lines = file._errors.OrderBy(mistake => mistake.Line)
+                .Select(mistake => $"{path}, line {mistake.Line}: {mistake.Message}")
+                .Distinct();
+            throw new CommandException(string.Join('\n', lines));
         }
 
         return set!;
@@ -77,34 +78,49 @@ internal sealed class ResourceFile
 
         var user = NameIn(Required(rule, fields, "user"));
         var host = Optional(fields, "host", NameIn) ?? "*";
-        var (permission, words) =
-            fields.TryGetValue("allow", out var allowed) ? (AclPermission.Allow, allowed) : (AclPermission.Deny, fields["deny"]);
+        var allows = fields.ContainsKey("allow");
+        var permission = allows ? AclPermission.Allow : AclPermission.Deny;
+        var operations = allows ? fields["allow"] : fields["deny"];
         var scope = new AccessScope
         {
-            Topics = Names("topics"),
-            Groups = Names("groups"),
-            TransactionalIds = Names("transactional-ids"),
+            Topics = ReadNames("topics"),
+            Groups = ReadNames("groups"),
+            TransactionalIds = ReadNames("transactional-ids"),
             IncludesCluster = Optional(fields, "cluster", Flag),
             ArePrefixes = Optional(fields, "prefixed", Flag),
         };
-        // A scope has no tokens and users. Their rules are those that groups of these names would get.
-        var others = RuleKeys.Where(key => key.Value is AclResourceType.DelegationToken or AclResourceType.User && Names(key.Key).Count > 0)
-            .SelectMany(key => Grant(new() { Groups = Names(key.Key), ArePrefixes = scope.ArePrefixes })
-                .Select(aclRule => aclRule with { ResourceType = key.Value }))
-            .ToList();
-        return [.. (scope.IsEmpty && others.Count > 0 ? [] : Grant(scope)).Concat(others).Select(aclRule => new RuleResource(aclRule, rule.Line))];
 
-        List<string> Names(string key) => Optional(fields, key, names => names.Items.Select(NameIn).ToList()) ?? [];
+        // A scope has no tokens and users. Their ACLs are those that groups of these names would get.
+        List<AclRule> acls = [];
+        foreach (var (key, type) in RuleKeys)
+        {
+            var isTokenOrUser = type is AclResourceType.DelegationToken or AclResourceType.User;
+            if (isTokenOrUser && ReadNames(key) is { Count: > 0 } names)
+            {
+                var groupAcls = CreateAcls(new() { Groups = names, ArePrefixes = scope.ArePrefixes });
+                acls.AddRange(groupAcls.Select(acl => acl with { ResourceType = type }));
+            }
+        }
 
-        IReadOnlyList<AclRule> Grant(AccessScope some)
+        var hasOnlyTokensAndUsers = scope.IsEmpty && acls.Count > 0;
+        if (!hasOnlyTokensAndUsers)
+        {
+            acls.InsertRange(0, CreateAcls(scope));
+        }
+
+        return [.. acls.Select(acl => new RuleResource(acl, rule.Line))];
+
+        List<string> ReadNames(string key) => Optional(fields, key, names => names.Items.Select(NameIn).ToList()) ?? [];
+
+        IReadOnlyList<AclRule> CreateAcls(AccessScope aclScope)
         {
             try
             {
-                return AccessGrant.RulesFor(user, words.Items.Select(word => word.Text), some, permission, host);
+                return AccessGrant.RulesFor(user, operations.Items.Select(word => word.Text), aclScope, permission, host);
             }
             catch (FormatException e)
             {
-                throw words.Mistake(e.Message);
+                throw operations.Mistake(e.Message);
             }
         }
     }
@@ -119,9 +135,9 @@ internal sealed class ResourceFile
             throw quota.Mistake("Say whose quota it is: user, client-id, both, or ip.");
         }
 
-        return new(entity, limits.ToDictionary(limit => limit.Key, limit => NumberIn(limit.Value)), quota.Line);
+        return new(entity, limits.ToDictionary(limit => limit.Key, limit => ReadNumber(limit.Value)), quota.Line);
 
-        static double NumberIn(YamlValue value)
+        static double ReadNumber(YamlValue value)
         {
             if (!double.TryParse(value.Text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) || !double.IsFinite(number))
             {
@@ -148,32 +164,54 @@ internal sealed class ResourceFile
         var fields = root.Fields([.. ResourceServers.Kinds, "registry"]);
         var set = new ResourceSet
         {
-            Cluster = Section("cluster", cluster => new SettingsResource("", SettingsOf(cluster.Fields("settings")), cluster.Line)),
-            Topics = Named("topics", TopicOf),
-            Groups = Named("groups", group => new SettingsResource(group.Name, SettingsOf(group.Fields("settings")), group.Line)),
-            Users = Named("users", UserOf),
-            Rules = Listed("rules", RulesOf)?.SelectMany(rules => rules).ToList(),
-            Quotas = Listed("quotas", QuotaOf),
-            Compatibility = Section("registry", registry => Optional(registry.Fields("compatibility"), "compatibility", Compatibility)),
-            Schemas = Named("schemas", SubjectOf),
-            Connectors = Named("connectors", ConnectorOf),
-            Sql = Section("sql", sql => (sql.IsMap ? [sql] : sql.Items).SelectMany(StatementsOf).ToList()),
+            Cluster = ReadSection("cluster", cluster => new SettingsResource("", SettingsOf(cluster.Fields("settings")), cluster.Line)),
+            Topics = ReadMapSection("topics", TopicOf),
+            Groups = ReadMapSection("groups", group => new SettingsResource(group.Name, SettingsOf(group.Fields("settings")), group.Line)),
+            Users = ReadMapSection("users", UserOf),
+            Rules = ReadListSection("rules", RulesOf)?.SelectMany(rules => rules).ToList(),
+            Quotas = ReadListSection("quotas", QuotaOf),
+            Compatibility = ReadSection("registry", registry => Optional(registry.Fields("compatibility"), "compatibility", Compatibility)),
+            Schemas = ReadMapSection("schemas", SubjectOf),
+            Connectors = ReadMapSection("connectors", ConnectorOf),
+            Sql = ReadSection("sql", sql => (sql.IsMap ? [sql] : sql.Items).SelectMany(StatementsOf).ToList()),
         };
-        _errors.AddRange((set.Quotas ?? []).GroupBy(quota => quota.Entity).SelectMany(same =>
-            same.Skip(1).Select(again => new FileMistake(again.Line, $"Line {same.First().Line} already has the quota of these names."))));
+        ReportDuplicateQuotas(set.Quotas ?? []);
         return set;
 
-        T? Section<T>(string key, Func<YamlValue, T?> read)
+        T? ReadSection<T>(string key, Func<YamlValue, T?> read)
             where T : class => Try(() => Optional(fields, key, read));
 
-        List<T>? Named<T>(string key, Func<YamlValue, T> read)
-            where T : class => Section(key, section => Each(
-                section.Entries.Select(entry => entry.Value), value => value.Name.Length > 0
-                    ? read(value)
-                    : throw value.Mistake("The name is empty.")));
+        List<T>? ReadMapSection<T>(string key, Func<YamlValue, T> read)
+            where T : class => ReadSection(key, section => ReadEntries(section, read));
 
-        List<T>? Listed<T>(string key, Func<YamlValue, T> read)
-            where T : class => Section(key, section => Each(section.Items, read));
+        List<T>? ReadListSection<T>(string key, Func<YamlValue, T> read)
+            where T : class => ReadSection(key, section => Each(section.Items, read));
+    }
+
+    private void ReportDuplicateQuotas(IEnumerable<QuotaResource> quotas)
+    {
+        foreach (var entityQuotas in quotas.GroupBy(quota => quota.Entity))
+        {
+            var firstLine = entityQuotas.First().Line;
+            foreach (var duplicate in entityQuotas.Skip(1))
+            {
+                _errors.Add(new FileMistake(duplicate.Line, $"Line {firstLine} already has the quota of these names."));
+            }
+        }
+    }
+
+    private List<T> ReadEntries<T>(YamlValue map, Func<YamlValue, T> read)
+        where T : class
+    {
+        return Each(map.Entries.Select(entry => entry.Value), value =>
+        {
+            if (value.Name.Length == 0)
+            {
+                throw value.Mistake("The name is empty.");
+            }
+
+            return read(value);
+        });
     }
 
     private List<T> Each<T>(IEnumerable<YamlValue> values, Func<YamlValue, T> read)
@@ -199,38 +237,65 @@ internal sealed class ResourceFile
         var fields = topic.Fields("partitions", "replicas", "settings");
         var partitions = fields.GetValueOrDefault("partitions")?.Count;
         var replicas = fields.GetValueOrDefault("replicas")?.Count;
-        return !TopicNames.TryValidate(topic.Name, out var reason) ? throw topic.Mistake($"{reason}")
-            : replicas > short.MaxValue ? throw fields["replicas"].Mistake($"'replicas' is at most {short.MaxValue}.")
-            : new(topic.Name, partitions, replicas, SettingsOf(fields), topic.Line);
+        if (!TopicNames.TryValidate(topic.Name, out var reason))
+        {
+            throw topic.Mistake($"{reason}");
+        }
+
+        if (replicas > short.MaxValue)
+        {
+            throw fields["replicas"].Mistake($"'replicas' is at most {short.MaxValue}.");
+        }
+
+        return new(topic.Name, partitions, replicas, SettingsOf(fields), topic.Line);
     }
 
     private UserResource UserOf(YamlValue user)
     {
         var fields = user.Fields("password", "mechanisms");
-        var all = AccessAdministration.Mechanisms;
         var password = GivenOf(Required(user, fields, "password"));
-        var names =
-            Optional(fields, "mechanisms", list => list.Items.Select(item => item.OneOf([.. all.Select(AccessAdministration.NameOf)])).ToList());
-        return password.Source is null ? throw fields["password"].Mistake("A password does not stand in the file. Write {env: NAME} or {file: PATH}.")
-            : names is [] ? throw fields["mechanisms"].Mistake("A user needs a mechanism.")
-            : new(user.Name, password, [.. all.Where(mechanism => names?.Contains(AccessAdministration.NameOf(mechanism)) != false)], user.Line);
+        string[] supportedNames = [.. AccessAdministration.Mechanisms.Select(AccessAdministration.NameOf)];
+        var names = Optional(fields, "mechanisms", list => list.Items.Select(item => item.OneOf(supportedNames)).ToList());
+        if (password.Source is null)
+        {
+            throw fields["password"].Mistake("A password does not stand in the file. Write {env: NAME} or {file: PATH}.");
+        }
+
+        if (names is [])
+        {
+            throw fields["mechanisms"].Mistake("A user needs a mechanism.");
+        }
+
+        var mechanisms = AccessAdministration.Mechanisms
+            .Where(mechanism => names is null || names.Contains(AccessAdministration.NameOf(mechanism)));
+        return new(user.Name, password, [.. mechanisms], user.Line);
     }
 
     private SubjectResource SubjectOf(YamlValue subject)
     {
         var fields = subject.Fields(["compatibility", "versions", .. SchemaKeys]);
-        if (fields.ContainsKey("versions") && fields.Values.FirstOrDefault(value => SchemaKeys.Contains(value.Name)) is { } beside)
+        if (fields.ContainsKey("versions") && fields.Values.FirstOrDefault(value => SchemaKeys.Contains(value.Name)) is { } misplaced)
         {
-            throw beside.Mistake($"'{beside.Name}' belongs into each of the versions.");
+            throw misplaced.Mistake($"'{misplaced.Name}' belongs into each of the versions.");
         }
 
-        List<SchemaResource> versions = fields.TryGetValue("versions", out var list)
-            ? [.. list.Items.Select(version => SchemaOf(version, version.Fields(["version", .. SchemaKeys])))]
-            : SchemaKeys.Any(fields.ContainsKey) ? [SchemaOf(subject, fields)] : [];
-        var numbered = versions.FindAll(version => version.Number is not null);
-        if (numbered.Zip(numbered.Skip(1)).FirstOrDefault(pair => pair.Second.Number <= pair.First.Number).Second is { } early)
+        List<SchemaResource> versions = [];
+        if (fields.TryGetValue("versions", out var list))
         {
-            throw new FileMistake(early.Line, "The numbers of versions go up.");
+            versions.AddRange(list.Items.Select(version => SchemaOf(version, version.Fields(["version", .. SchemaKeys]))));
+        }
+        else if (SchemaKeys.Any(fields.ContainsKey))
+        {
+            versions.Add(SchemaOf(subject, fields));
+        }
+
+        var numbered = versions.FindAll(version => version.Number is not null);
+        foreach (var (previous, next) in numbered.Zip(numbered.Skip(1)))
+        {
+            if (next.Number <= previous.Number)
+            {
+                throw new FileMistake(next.Line, "The numbers of versions go up.");
+            }
         }
 
         return new(subject.Name, Optional(fields, "compatibility", Compatibility), versions, subject.Line);
@@ -246,30 +311,40 @@ internal sealed class ResourceFile
             // JSON that a comment has cut short is invalid, and the registry refuses it.
             format == "PROTOBUF" ? CodeOf(definition, Comments.Json) : TextOf(definition),
             Optional(fields, "references", links => links.Items.Select(LinkOf).ToList()) ?? [],
-            Optional(fields, "metadata", ObjectIn),
-            Optional(fields, "rule-set", ObjectIn),
+            Optional(fields, "metadata", ReadJsonObject),
+            Optional(fields, "rule-set", ReadJsonObject),
             schema.Line);
+    }
 
-        string ObjectIn(YamlValue value)
+    /// <summary>Reads a schema's metadata or rule set. One that contains a secret comes from a variable.</summary>
+    private string ReadJsonObject(YamlValue value)
+    {
+        var isVariable = value.IsMap && value.Entries is [("env", _)];
+        string text;
+        if (isVariable)
         {
-            // A variable holds it where it has a secret. Without the whole of it, the version cannot be distinguished from others.
-            var isVariable = value.IsMap && value.Entries is [("env", _)];
-            var text = isVariable && GivenOf(value) is var given
-                ? given.Text ?? throw value.Mistake($"'{value.Name}' is needed, and {given.Source} does not exist.")
-                : TextOf(value);
-            try
-            {
-                if (JsonNode.Parse(text, documentOptions: new() { AllowDuplicateProperties = false }) is not JsonObject json)
-                {
-                    throw value.Mistake($"'{value.Name}' is the text of a JSON object.");
-                }
+            // Without the whole object, the version cannot be distinguished from others.
+            var variable = GivenOf(value);
+            text = variable.Text ?? throw value.Mistake($"'{value.Name}' is needed, and {variable.Source} does not exist.");
+        }
+        else
+        {
+            text = TextOf(value);
+        }
 
-                return json.ToJsonString();
-            }
-            catch (JsonException e)
+        try
+        {
+            if (JsonNode.Parse(text, documentOptions: new() { AllowDuplicateProperties = false }) is not JsonObject json)
             {
-                throw value.Mistake($"'{value.Name}' is no JSON{(isVariable ? "." : $": {TextPlace.ReasonOf(e)}")}");
+                throw value.Mistake($"'{value.Name}' is the text of a JSON object.");
             }
+
+            return json.ToJsonString();
+        }
+        catch (JsonException e)
+        {
+            var ending = isVariable ? "." : $": {TextPlace.ReasonOf(e)}";
+            throw value.Mistake($"'{value.Name}' is no JSON{ending}");
         }
     }
 
@@ -292,19 +367,31 @@ internal sealed class ResourceFile
     private IEnumerable<SqlResource> StatementsOf(YamlValue script)
     {
         var text = CodeOf(script, Comments.Sql);
-        return SqlScript.Split(text).Select(statement =>
-            new SqlResource(statement.Text, script.IsMap ? script.Line : script.TextLine + TextPlace.Of(text, statement.Start).Line - 1));
+        return SqlScript.Split(text).Select(statement => new SqlResource(statement.Text, GetLine(statement.Start)));
+
+        // A map names another file, whose statements all get the line of that map.
+        int GetLine(int position) => script.IsMap ? script.Line : script.TextLine + TextPlace.Of(text, position).Line - 1;
     }
 
     private Dictionary<string, Given> SettingsOf(Dictionary<string, YamlValue> fields) =>
         Optional(fields, "settings", settings => settings.Entries.ToDictionary(entry => entry.Key, entry => GivenOf(entry.Value))) ?? [];
 
-    /// <summary>A pipeline gives a secret that it lacks as an empty variable, which would overwrite the one that the cluster has.</summary>
-    private Given GivenOf(YamlValue value) => !value.IsMap ? new(value.Text) : LookUp(value) switch
+    private Given GivenOf(YamlValue value)
     {
-        { Text: "" } empty => throw value.Mistake($"'{value.Name}' comes from {empty.Source}, which is empty."),
-        var given => given,
-    };
+        if (!value.IsMap)
+        {
+            return new(value.Text);
+        }
+
+        // A CI pipeline passes a missing secret as an empty variable, which would overwrite the cluster's secret.
+        var resolved = LookUp(value);
+        if (resolved.Text is "")
+        {
+            throw value.Mistake($"'{value.Name}' comes from {resolved.Source}, which is empty.");
+        }
+
+        return resolved;
+    }
 
     private Given LookUp(YamlValue value) => value.Entries switch
     {
@@ -314,34 +401,45 @@ internal sealed class ResourceFile
         _ => throw value.Mistake($"'{value.Name}' takes one value, {{env: NAME}} or {{file: PATH}}. Put a value that begins with {{ in quotes."),
     };
 
-    /// <summary>A text whose comments end with their line, so that no comment hides the lines after it.</summary>
+    /// <summary>Reads code, and rejects it if YAML's line folding has joined later lines to a line comment.</summary>
     private string CodeOf(YamlValue value, Comments comments)
     {
         var text = TextFile.WithLineFeeds(TextOf(value));
-        if (!value.IsMap && !CodeIn(text).SequenceEqual(CodeIn(TextFile.WithLineFeeds(value.UnfoldedText))))
+        if (!value.IsMap && !StripCommentsAndSpace(text).SequenceEqual(StripCommentsAndSpace(TextFile.WithLineFeeds(value.UnfoldedText))))
         {
             throw value.Mistake($"YAML joins the lines of '{value.Name}', so that a comment hides the lines after it. Write '{value.Name}: |'.");
         }
 
         return text;
 
-        IEnumerable<char> CodeIn(string code) => comments.Blank(code).Where(character => !char.IsWhiteSpace(character));
+        IEnumerable<char> StripCommentsAndSpace(string code) => comments.Blank(code).Where(character => !char.IsWhiteSpace(character));
     }
 
     /// <summary>A schema or a script. These are printed and stored, so they do not come from variables.</summary>
-    private string TextOf(YamlValue value) => !value.IsMap ? value.Text
-        : value.Entries is [("file", var path)] ? ReadFile(path) ?? throw path.Mistake($"The file {path.Text} does not exist.")
-        : throw value.Mistake($"'{value.Name}' takes text or {{file: PATH}}. Put JSON in quotes, or on the lines below a |.");
+    private string TextOf(YamlValue value)
+    {
+        if (!value.IsMap)
+        {
+            return value.Text;
+        }
+
+        if (value.Entries is not [("file", var path)])
+        {
+            throw value.Mistake($"'{value.Name}' takes text or {{file: PATH}}. Put JSON in quotes, or on the lines below a |.");
+        }
+
+        return ReadFile(path) ?? throw path.Mistake($"The file {path.Text} does not exist.");
+    }
 
     /// <returns>Null if there is no such file.</returns>
     private string? ReadFile(YamlValue path)
     {
         try
         {
-            var text = TextFile.DecodeUnicode(File.ReadAllBytes(Path.Combine(_folder, NameIn(path))), null, out var invalid);
-            if (invalid is not null)
+            var text = TextFile.DecodeUnicode(File.ReadAllBytes(Path.Combine(_folder, NameIn(path))), null, out var invalidLine);
+            if (invalidLine is not null)
             {
-                throw path.Mistake($"Line {invalid} of {path.Text} is not in UTF-8. Save it as UTF-8.");
+                throw path.Mistake($"Line {invalidLine} of {path.Text} is not in UTF-8. Save it as UTF-8.");
             }
 
             return text;

@@ -34,7 +34,7 @@ internal sealed class YamlValue
     /// <summary>The key that it stands under.</summary>
     public string Name { get; private set; }
 
-    /// <summary>That of its key, if it has one.</summary>
+    /// <summary>The line of its key, or its own line if it has no key.</summary>
     public int Line { get; private set; }
 
     public bool IsMap => _entries is not null;
@@ -42,9 +42,24 @@ internal sealed class YamlValue
     /// <summary>The line on which a scalar's text begins.</summary>
     public int TextLine => (int)_scalar!.Start.Line + (_scalar.Style is ScalarStyle.Literal or ScalarStyle.Folded ? 1 : 0);
 
-    public string Text => IsBlank ? throw Mistake($"'{Name}' has no value. For an empty one, write ''.")
-        : _scalar?.Value ?? throw Mistake(
-            $"'{Name}' takes one value, not a {(IsMap ? "map." : "list. Write a setting's list as a,b.")} Put a value with [ or {{ in quotes.");
+    public string Text
+    {
+        get
+        {
+            if (IsBlank)
+            {
+                throw Mistake($"'{Name}' has no value. For an empty one, write ''.");
+            }
+
+            if (_scalar?.Value is { } text)
+            {
+                return text;
+            }
+
+            var actualKind = IsMap ? "map." : "list. Write a setting's list as a,b.";
+            throw Mistake($"'{Name}' takes one value, not a {actualKind} Put a value with [ or {{ in quotes.");
+        }
+    }
 
     /// <summary>The text with a line break, or several, wherever the file has one. Without a <c>|</c>, YAML joins the lines.</summary>
     public string UnfoldedText
@@ -57,8 +72,8 @@ internal sealed class YamlValue
             }
 
             // YAML keeps a line break that an empty line follows.
-            var written = _file[(int)_scalar.Start.Index..(int)_scalar.End.Index];
-            var parser = new Parser(new StringReader($"- {written.ReplaceLineEndings("\n\n  ")}"));
+            var sourceText = _file[(int)_scalar.Start.Index..(int)_scalar.End.Index];
+            var parser = new Parser(new StringReader($"- {sourceText.ReplaceLineEndings("\n\n  ")}"));
             while (parser.MoveNext() && parser.Current is not Scalar)
             {
             }
@@ -68,7 +83,23 @@ internal sealed class YamlValue
     }
 
     /// <summary>The items of a list, or a single value.</summary>
-    public IReadOnlyList<YamlValue> Items => _items ?? (IsMap || IsBlank ? throw Mistake($"'{Name}' takes a list. For none, write [].") : [this]);
+    public IReadOnlyList<YamlValue> Items
+    {
+        get
+        {
+            if (_items is not null)
+            {
+                return _items;
+            }
+
+            if (IsMap || IsBlank)
+            {
+                throw Mistake($"'{Name}' takes a list. For none, write [].");
+            }
+
+            return [this];
+        }
+    }
 
     public IReadOnlyList<(string Key, YamlValue Value)> Entries =>
         _entries ?? throw Mistake($"'{Name}' takes lines of 'name: value'. For none, write {{}}.");
@@ -90,8 +121,8 @@ internal sealed class YamlValue
 
     public static YamlValue Parse(byte[] file)
     {
-        var text = TextFile.DecodeUnicode(file, null, out var invalid);
-        if (invalid is { } line)
+        var text = TextFile.DecodeUnicode(file, null, out var invalidLine);
+        if (invalidLine is { } line)
         {
             throw new FileMistake(line, "This line is not in UTF-8. Save the file as UTF-8.");
         }
@@ -123,24 +154,14 @@ internal sealed class YamlValue
         }
         catch (YamlException e)
         {
-            // For a tab, the parser names the line on which the map begins.
-            var tabbed = e.Message.Contains(" tab ", StringComparison.Ordinal)
-                ? Array.FindIndex(lines, LineOf(e.Start) - 1, item => item.TrimStart(' ').StartsWith('\t')) + 1
-                : 0;
-            // Text from a web page has these. The parser takes them for letters, and fails only in a later line.
-            var unbroken = Array.FindIndex(
-                lines, 0, LineOf(e.End), item => item.TrimStart(' ').StartsWith('\u00A0') || item.Contains(":\u00A0", StringComparison.Ordinal)) + 1;
-            throw tabbed > 0 ? new FileMistake(tabbed, "This line is indented with a tab. YAML takes only spaces.")
-                : unbroken > 0 ? new FileMistake(unbroken, "This line has a no-break space (U+00A0) where YAML needs a plain one.")
-                : new FileMistake(LineOf(e.Start), $"This is not valid YAML: {e.Message}");
+            throw ExplainSyntaxError(e, lines);
         }
         catch (InvalidOperationException)
         {
-            // The parser ends so where it reaches the end of the file within brackets.
-            throw new FileMistake(LineOf(parser.Current?.End ?? Mark.Empty), "This is not valid YAML: a bracket or a quote is not closed.");
+            // The parser throws this when it reaches the end of the file within brackets.
+            var lastLine = GetLineNumber(parser.Current?.End ?? Mark.Empty, lines);
+            throw new FileMistake(lastLine, "This is not valid YAML: a bracket or a quote is not closed.");
         }
-
-        int LineOf(Mark place) => (int)Math.Clamp(place.Line, 1, lines.Length);
     }
 
     public FileMistake Mistake(string message) => new(Line, message);
@@ -163,6 +184,34 @@ internal sealed class YamlValue
         choices.FirstOrDefault(choice => choice.Equals(Text, StringComparison.OrdinalIgnoreCase))
             ?? throw Mistake($"'{Name}' is one of {string.Join(", ", choices)}, not '{Text}'.");
 
+    private static FileMistake ExplainSyntaxError(YamlException error, string[] lines)
+    {
+        var startLine = GetLineNumber(error.Start, lines);
+        if (error.Message.Contains(" tab ", StringComparison.Ordinal))
+        {
+            // For a tab, the parser names the line on which the map begins.
+            var tabIndex = Array.FindIndex(lines, startLine - 1, line => line.TrimStart(' ').StartsWith('\t'));
+            if (tabIndex >= 0)
+            {
+                return new FileMistake(tabIndex + 1, "This line is indented with a tab. YAML takes only spaces.");
+            }
+        }
+
+        // Text from a web page has no-break spaces. The parser takes them for letters, and fails only in a later line.
+        var spaceIndex = Array.FindIndex(lines, 0, GetLineNumber(error.End, lines), HasMisplacedNoBreakSpace);
+        if (spaceIndex >= 0)
+        {
+            return new FileMistake(spaceIndex + 1, "This line has a no-break space (U+00A0) where YAML needs a plain one.");
+        }
+
+        return new FileMistake(startLine, $"This is not valid YAML: {error.Message}");
+    }
+
+    private static bool HasMisplacedNoBreakSpace(string line) =>
+        line.TrimStart(' ').StartsWith('\u00A0') || line.Contains(":\u00A0", StringComparison.Ordinal);
+
+    private static int GetLineNumber(Mark position, string[] lines) => (int)Math.Clamp(position.Line, 1, lines.Length);
+
     private static YamlValue Read(IParser parser, string file, string name, Dictionary<AnchorName, YamlValue> anchors, int depth)
     {
         if (parser.TryConsume<AnchorAlias>(out var alias))
@@ -175,10 +224,14 @@ internal sealed class YamlValue
 
         var start = parser.Consume<NodeEvent>();
         var value = new YamlValue(file, name, start.Start.Line) { _scalar = start as Scalar };
-        if (depth > MaxDepth || !start.Tag.IsEmpty)
+        if (depth > MaxDepth)
         {
-            throw value.Mistake(
-                depth > MaxDepth ? $"The file has more than {MaxDepth} levels." : "A value that begins with ! is a tag in YAML. Put it in quotes.");
+            throw value.Mistake($"The file has more than {MaxDepth} levels.");
+        }
+
+        if (!start.Tag.IsEmpty)
+        {
+            throw value.Mistake("A value that begins with ! is a tag in YAML. Put it in quotes.");
         }
 
         if (start is Scalar && !start.Anchor.IsEmpty)
@@ -211,8 +264,8 @@ internal sealed class YamlValue
     private static List<(string Key, YamlValue Value)> ReadEntries(
         IParser parser, string file, Dictionary<AnchorName, YamlValue> anchors, int depth)
     {
-        var own = new OrderedDictionary<string, YamlValue>();
-        var merged = new List<(string Key, YamlValue Value)>();
+        var ownEntries = new OrderedDictionary<string, YamlValue>();
+        var mergedEntries = new List<(string Key, YamlValue Value)>();
         while (!parser.TryConsume<MappingEnd>(out _))
         {
             var key = Read(parser, file, "a key", anchors, depth);
@@ -220,14 +273,14 @@ internal sealed class YamlValue
             value.Line = key.Line;
             if (key._scalar is { Style: ScalarStyle.Plain, Value: MergeKey })
             {
-                merged.AddRange((value._items ?? [value]).SelectMany(yamlValue => yamlValue.Entries));
+                mergedEntries.AddRange((value._items ?? [value]).SelectMany(yamlValue => yamlValue.Entries));
             }
-            else if (!own.TryAdd(key.Text, value))
+            else if (!ownEntries.TryAdd(key.Text, value))
             {
-                throw key.Mistake($"The key '{key.Text}' already stands in line {own[key.Text].Line}.");
+                throw key.Mistake($"The key '{key.Text}' already stands in line {ownEntries[key.Text].Line}.");
             }
         }
 
-        return [.. own.Select(entry => (entry.Key, entry.Value)).Concat(merged).DistinctBy(entry => entry.Key)];
+        return [.. ownEntries.Select(entry => (entry.Key, entry.Value)).Concat(mergedEntries).DistinctBy(entry => entry.Key)];
     }
 }

@@ -54,19 +54,24 @@ internal sealed class SampleShape
     {
         var types = Types.Where(type => type != "null").DefaultIfEmpty("string").Select(type => type switch
         {
-            "object" => new JsonObject { ["type"] = "record", ["name"] = name, ["fields"] = new JsonArray([.. _members.Select(Field)]) },
+            "object" => new JsonObject { ["type"] = "record", ["name"] = name, ["fields"] = new JsonArray([.. _members.Select(ToAvroField)]) },
             "array" => new JsonObject { ["type"] = "array", ["items"] = _items!.ToAvro($"{name}_item") },
             "integer" => "long",
             "number" => "double",
             _ => (JsonNode)type,
         }).ToList();
-        return isOptional || _types.Contains("null") ? new JsonArray(["null", .. types]) : types is [var only] ? only : new JsonArray([.. types]);
-
-        JsonNode Field(KeyValuePair<string, SampleShape> member)
+        if (isOptional || _types.Contains("null"))
         {
-            var isMissed = member.Value._values < _objects || member.Value._types.Contains("null");
-            var field = new JsonObject { ["name"] = member.Key, ["type"] = member.Value.ToAvro($"{name}_{member.Key}", isMissed) };
-            if (isMissed)
+            return new JsonArray(["null", .. types]);
+        }
+
+        return types is [var onlyType] ? onlyType : new JsonArray([.. types]);
+
+        JsonNode ToAvroField(KeyValuePair<string, SampleShape> member)
+        {
+            var isNullable = member.Value._values < _objects || member.Value._types.Contains("null");
+            var field = new JsonObject { ["name"] = member.Key, ["type"] = member.Value.ToAvro($"{name}_{member.Key}", isNullable) };
+            if (isNullable)
             {
                 field["default"] = null;
             }
@@ -77,10 +82,16 @@ internal sealed class SampleShape
 
     public JsonNode ToJsonSchema(string? title = null)
     {
-        var schema = title is null ? [] : new JsonObject { ["title"] = title };
+        var schema = new JsonObject();
+        if (title is not null)
+        {
+            schema["title"] = title;
+        }
+
         if (Types.Any(type => type != "null"))
         {
-            schema["type"] = Types.ToList() is [var only] ? (JsonNode)only : new JsonArray([.. Types.Select(type => (JsonNode)type)]);
+            var types = Types.Select(type => (JsonNode)type).ToList();
+            schema["type"] = types is [var onlyType] ? onlyType : new JsonArray([.. types]);
         }
 
         if (_items is not null)
@@ -94,7 +105,7 @@ internal sealed class SampleShape
                 new JsonObject(_members.Select(member => new KeyValuePair<string, JsonNode?>(member.Key, member.Value.ToJsonSchema())));
             schema["required"] =
                 new JsonArray([.. _members.Where(member => member.Value._values == _objects).Select(member => (JsonNode)member.Key)]);
-            // Registries accept a new member in a later version only then.
+            // Registries accept a new member in a later version only if the object is closed.
             schema["additionalProperties"] = false;
         }
 

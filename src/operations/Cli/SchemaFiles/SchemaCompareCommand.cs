@@ -30,28 +30,42 @@ public sealed class SchemaCompareCommand : ICommand
             throw new CommandException("Name the new schema's FILE, and then at least one EARLIER file.");
         }
 
-        bool[] directions = options.Find("--level")?.ToUpperInvariant() switch
+        var (checksBackward, checksForward) = options.Find("--level")?.ToUpperInvariant() switch
         {
-            null or "BACKWARD" => [false],
-            "FORWARD" => [true],
-            "FULL" => [false, true],
+            null or "BACKWARD" => (true, false),
+            "FORWARD" => (false, true),
+            "FULL" => (true, true),
             var other => throw new CommandException(
                 $"--level takes backward, forward or full, not '{options.Find("--level")}'.{Hints.For(other, "backward", "forward", "full")}"),
         };
         var references = new List<ReferencedSchema>();
         foreach (var reference in options.All("--reference"))
         {
-            references.Add(reference.Split('=', 2) is [[_, ..] name, [_, ..] file]
-                ? new ReferencedSchema(name, Read(file), [.. references])
-                : throw new CommandException($"--reference takes NAME=FILE, such as com.acme.Address=address.avsc, not '{reference}'."));
+            if (reference.Split('=', 2) is not [{ Length: > 0 } name, { Length: > 0 } file])
+            {
+                throw new CommandException($"--reference takes NAME=FILE, such as com.acme.Address=address.avsc, not '{reference}'.");
+            }
+
+            references.Add(new ReferencedSchema(name, ReadFile(file), [.. references]));
         }
 
-        var schema = Parse(path);
-        var problems = options.Words.Skip(1).SelectMany(earlier => directions.SelectMany(isForward =>
-            Incompatibility.Read(isForward
-                    ? Parse(earlier).FindProblemsReading(schema, new ReadingCheck(ReaderIsOlder: true))
-                    : schema.FindProblemsReading(Parse(earlier)))
-                .Select(problem => $"{(isForward ? earlier : path)} cannot read data of {(isForward ? path : earlier)}: {problem.Reason}"))).ToList();
+        var schema = ParseSchemaFile(path);
+        List<string> problems = [];
+        foreach (var earlierPath in options.Words.Skip(1))
+        {
+            if (checksBackward)
+            {
+                var messages = schema.FindProblemsReading(ParseSchemaFile(earlierPath));
+                problems.AddRange(FormatProblems(messages, readerPath: path, writerPath: earlierPath));
+            }
+
+            if (checksForward)
+            {
+                var messages = ParseSchemaFile(earlierPath).FindProblemsReading(schema, new ReadingCheck(ReaderIsOlder: true));
+                problems.AddRange(FormatProblems(messages, readerPath: earlierPath, writerPath: path));
+            }
+        }
+
         foreach (var line in problems.DefaultIfEmpty($"{path}: compatible"))
         {
             await terminal.Output.WriteLineAsync(line);
@@ -59,11 +73,11 @@ public sealed class SchemaCompareCommand : ICommand
 
         return problems.Count == 0 ? ExitCodes.Success : ExitCodes.Failure;
 
-        string Read(string file) => UserFiles.ReadText(file, Comments.Json, terminal.Errors.WriteLine);
+        string ReadFile(string file) => UserFiles.ReadText(file, Comments.Json, terminal.Errors.WriteLine);
 
-        ParsedSchema Parse(string file)
+        ParsedSchema ParseSchemaFile(string file)
         {
-            var text = Read(file);
+            var text = ReadFile(file);
             try
             {
                 var format = options.Find("--type") is { } type ? SchemaFile.Parse(type) : SchemaFile.FormatOf(file, text);
@@ -75,4 +89,7 @@ public sealed class SchemaCompareCommand : ICommand
             }
         }
     }
+
+    private static IEnumerable<string> FormatProblems(IReadOnlyList<string> messages, string readerPath, string writerPath) =>
+        Incompatibility.Read(messages).Select(problem => $"{readerPath} cannot read data of {writerPath}: {problem.Reason}");
 }

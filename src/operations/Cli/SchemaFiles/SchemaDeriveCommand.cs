@@ -39,7 +39,8 @@ public sealed class SchemaDeriveCommand : ICommand
         {
             var shape = Read(UserFiles.ReadText(path, Comments.Json, terminal.Errors.WriteLine))
                 ?? throw new CommandException($"{path} must hold JSON objects that follow each other, and nothing else.");
-            var text = (format == SchemaFormat.Avro ? shape.ToAvro(name) : shape.ToJsonSchema(name)).ToJsonString(Printed);
+            var schema = format == SchemaFormat.Avro ? shape.ToAvro(name) : shape.ToJsonSchema(name);
+            var text = schema.ToJsonString(Printed);
             // Members of JSON may have names that Avro does not allow.
             ParsedSchema.Parse(format, text);
             await terminal.Output.WriteLineAsync(text);
@@ -64,7 +65,8 @@ public sealed class SchemaDeriveCommand : ICommand
                 return null;
             }
 
-            (shape ??= new SampleShape()).Add(JsonElement.ParseValue(ref reader));
+            shape ??= new SampleShape();
+            shape.Add(JsonElement.ParseValue(ref reader));
         }
 
         return shape;

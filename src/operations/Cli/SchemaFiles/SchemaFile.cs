@@ -29,11 +29,8 @@ internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text,
         var path = arguments.TheWord("FILE");
         // Normalize line endings: they differ between checkouts of the same file, and mean nothing in any schema format.
         var text = UserFiles.ReadText(path, Comments.Json, terminal.Errors.WriteLine).ReplaceLineEndings("\n");
-        return new SchemaFile(
-            path,
-            arguments.Find("--type") is { } type ? Parse(type) : FormatOf(path, text),
-            text,
-            [.. arguments.All("--reference").Select(ParseReference)]);
+        var format = arguments.Find("--type") is { } type ? Parse(type) : FormatOf(path, text);
+        return new SchemaFile(path, format, text, [.. arguments.All("--reference").Select(ParseReference)]);
     }
 
     /// <summary>The body of requests about the schema.</summary>
@@ -54,7 +51,8 @@ internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text,
     {
         ".AVSC" => SchemaFormat.Avro,
         ".PROTO" => SchemaFormat.Protobuf,
-        _ => Comments.Json.Blank(text).TrimStart() is ['{' or '[' or '"', ..] json ? FormatOfJson(json) : SchemaFormat.Protobuf,
+        _ when Comments.Json.Blank(text).TrimStart() is ['{' or '[' or '"', ..] json => FormatOfJson(json),
+        _ => SchemaFormat.Protobuf,
     };
 
     private static SchemaFormat FormatOfJson(string text)
@@ -62,12 +60,15 @@ internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text,
         try
         {
             using var json = JsonDocument.Parse(text);
-            return json.RootElement.ValueKind != JsonValueKind.Object
-                || (json.RootElement.TryGetProperty("type", out var type)
-                    && type.ValueKind == JsonValueKind.String
-                    && AvroTypes.Contains(type.GetString()))
-                ? SchemaFormat.Avro
-                : SchemaFormat.Json;
+            if (json.RootElement.ValueKind != JsonValueKind.Object)
+            {
+                return SchemaFormat.Avro;
+            }
+
+            var hasAvroType = json.RootElement.TryGetProperty("type", out var type)
+                && type.ValueKind == JsonValueKind.String
+                && AvroTypes.Contains(type.GetString());
+            return hasAvroType ? SchemaFormat.Avro : SchemaFormat.Json;
         }
         catch (JsonException)
         {
@@ -92,7 +93,10 @@ internal sealed record SchemaFile(string Path, SchemaFormat Format, string Text,
         // Split at the first equals sign and the last colon: a name may be a URL, and a subject may begin with its context.
         var equals = text.IndexOf('=');
         var colon = text.LastIndexOf(':');
-        if (equals <= 0 || colon <= equals + 1 || !int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var version) || version <= 0)
+        var hasNameAndSubject = equals > 0 && colon > equals + 1;
+        if (!hasNameAndSubject
+            || !int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out var version)
+            || version <= 0)
         {
             throw new CommandException($"--reference takes NAME=SUBJECT:VERSION, such as com.acme.Address=address:1, not '{text}'.");
         }

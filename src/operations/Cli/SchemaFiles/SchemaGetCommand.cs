@@ -35,10 +35,13 @@ public sealed class SchemaGetCommand : ICommand
     internal static (string Subject, string Version) Split(string text)
     {
         var colon = text.LastIndexOf(':');
-        return colon > 0
-            && text[(colon + 1)..] is var version
-            && (version == Latest || int.TryParse(version, NumberStyles.None, CultureInfo.InvariantCulture, out _))
-            ? (text[..colon], version)
-            : (text, Latest);
+        if (colon <= 0)
+        {
+            return (text, Latest);
+        }
+
+        var suffix = text[(colon + 1)..];
+        var isVersion = suffix == Latest || int.TryParse(suffix, NumberStyles.None, CultureInfo.InvariantCulture, out _);
+        return isVersion ? (text[..colon], suffix) : (text, Latest);
     }
 }

@@ -27,12 +27,12 @@ internal static class ConnectCommands
         {
             var response = await session.Http.RequestJsonAsync($"{PathOf(session.Get(name))}/config").ConfigureAwait(false);
             var settings = response.AsObject().ToDictionary(setting => setting.Key, setting => setting.Value?.ToString());
-            var hidden = session.Get(showSecrets) ? [] : await SecretSettingsOf(session.Http).FindHiddenAsync(settings).ConfigureAwait(false);
+            var secretKeys = session.Get(showSecrets) ? [] : await SecretSettingsOf(session.Http).FindHiddenAsync(settings).ConfigureAwait(false);
             session.Output.Rows(
                 settings.OrderBy(setting => setting.Key, StringComparer.Ordinal).ToList(),
                 "It has no settings.",
                 new("setting", setting => setting.Key),
-                new("value", setting => hidden.Contains(setting.Key) ? Redactor.Hidden : setting.Value));
+                new("value", setting => secretKeys.Contains(setting.Key) ? Redactor.Hidden : setting.Value));
         }, service: Service.Connect) { name, showSecrets };
     }
 
@@ -83,12 +83,19 @@ internal static class ConnectCommands
             }
 
             // Without a class the settings cannot be all that a connector has. The worker merges them, so secrets need not be read and sent again.
-            var keeps = session.Get(keep) || session.Has(unset) || (session.Get(file) is null && !config.ContainsKey("connector.class"));
-            var response = await session.Http.RequestAsync(keeps ? HttpMethod.Patch : HttpMethod.Put, $"{PathOf(session.Get(name))}/config", config)
+            var isPartial = session.Get(file) is null && !config.ContainsKey("connector.class");
+            var keepsOthers = session.Get(keep) || session.Has(unset) || isPartial;
+            var method = keepsOthers ? HttpMethod.Patch : HttpMethod.Put;
+            var response = await session.Http.RequestAsync(method, $"{PathOf(session.Get(name))}/config", config)
                 .ConfigureAwait(false);
-            session.Warn(JsonNode.Parse(response)?["warnings"]?.AsArray().Select(warning => $"{warning?["message"]}") ?? []);
+            if (JsonNode.Parse(response)?["warnings"] is { } warnings)
+            {
+                session.Warn(warnings.AsArray().Select(warning => $"{warning?["message"]}"));
+            }
+
+            var keptNote = keepsOthers ? ", and keeps its others" : "";
             session.Output.Done(
-                $"The connector '{session.Get(name)}' has these settings now{(keeps ? ", and keeps its others" : "")}. "
+                $"The connector '{session.Get(name)}' has these settings now{keptNote}. "
                     + $"To see how it is: milena connect status {session.Get(name)}",
                 ("connector", session.Get(name)));
         }, "With a file, or with connector.class among the settings, it then has these settings alone. Otherwise it keeps its others: "
@@ -102,11 +109,11 @@ internal static class ConnectCommands
         var failed = new Option<bool>("--failed") { Description = "only what has failed" };
         return new ClusterCommand("restart", "restart connectors and their tasks", async session =>
         {
+            var onlyFailed = session.Get(failed) ? "true" : "false";
             foreach (var name in session.Get(names))
             {
-                await session.Http.RequestAsync(
-                    HttpMethod.Post,
-                    $"{PathOf(name)}/restart?includeTasks=true&onlyFailed={(session.Get(failed) ? "true" : "false")}").ConfigureAwait(false);
+                var path = $"{PathOf(name)}/restart?includeTasks=true&onlyFailed={onlyFailed}";
+                await session.Http.RequestAsync(HttpMethod.Post, path).ConfigureAwait(false);
                 session.Output.Done($"Restarted the connector '{name}'.", ("connector", name));
             }
         }, service: Service.Connect) { names, failed };
@@ -127,7 +134,7 @@ internal static class ConnectCommands
         }, service: Service.Connect) { names, yes };
     }
 
-    private static ClusterCommand Change(string command, string summary, string method, string path, string done)
+    private static ClusterCommand Change(string command, string summary, string method, string path, string pastTenseVerb)
     {
         var names = Names(ArgumentArity.OneOrMore);
         return new ClusterCommand(command, summary, async session =>
@@ -135,7 +142,7 @@ internal static class ConnectCommands
             foreach (var name in session.Get(names))
             {
                 await session.Http.RequestAsync(new HttpMethod(method), PathOf(name) + path).ConfigureAwait(false);
-                session.Output.Done($"{done} the connector '{name}'.", ("connector", name));
+                session.Output.Done($"{pastTenseVerb} the connector '{name}'.", ("connector", name));
             }
         }, service: Service.Connect) { names };
     }

@@ -10,46 +10,53 @@ internal static class ConnectStatus
 {
     public static ClusterCommand Create(Argument<string[]> names) => new("status", "show how connectors and their tasks are", async session =>
     {
-        List<ConnectorStatus> all = [];
+        List<ConnectorStatus> connectors = [];
         foreach (var name in session.Get(names))
         {
-            all.Add(ConnectorStatus.Of(await session.Http.RequestJsonAsync($"{ConnectCommands.PathOf(name)}/status").ConfigureAwait(false)));
-            WriteOne(session.Output, all[^1]);
+            connectors.Add(ConnectorStatus.Of(await session.Http.RequestJsonAsync($"{ConnectCommands.PathOf(name)}/status").ConfigureAwait(false)));
+            WriteOne(session.Output, connectors[^1]);
         }
 
-        if (all.Count == 0)
+        if (connectors.Count == 0)
         {
             var statuses = (await session.Http.RequestJsonAsync("connectors?expand=status").ConfigureAwait(false)).AsObject();
-            all = [.. statuses.Select(status => ConnectorStatus.Of(status.Value!["status"]!)).OrderBy(status => status.Name, StringComparer.Ordinal)];
-            WriteAll(session.Output, all);
+            connectors = [.. statuses.Select(status => ConnectorStatus.Of(status.Value!["status"]!)).OrderBy(status => status.Name, StringComparer.Ordinal)];
+            WriteAll(session.Output, connectors);
         }
 
-        return all.Exists(connector => connector.Condition <= Condition.Unknown) ? ExitCodes.Failure : ExitCodes.Success;
+        return connectors.Exists(connector => connector.Condition <= Condition.Unknown) ? ExitCodes.Failure : ExitCodes.Success;
     }, "With names: also their notices and dropped records. Without: all of them, in a line each. Ends with 1 if one is failed, retrying or unknown.",
         Service.Connect)
     { names };
 
-    private static void WriteAll(Output output, List<ConnectorStatus> all)
+    private static void WriteAll(Output output, List<ConnectorStatus> connectors)
     {
-        Column<ConnectorStatus>[] reasons =
-            [new("reason", status => status.Reason), new("problem", status => FindingOf(status)?.Problem),
-                new("remedy", status => FindingOf(status)?.Remedy)];
-        output.Rows(
-            all,
-            "There are no connectors. Try: milena connect apply --help",
-            [
-                new("connector", status => status.Name),
-                new("type", status => status.Kind),
-                new("state", status => WordOf(status.Condition)),
-                new("tasks", status => status.Tasks.Count),
-                new("running", status => status.Tasks.Count(task => task.Condition == Condition.Running)),
-                new("notices", status => NoticesOf(status).Count),
-                new("dropped", connector => connector.DroppedRecords),
-                // People read the sentences below the table, where they are not cut into a column.
-                .. output.IsJson ? reasons : [],
-            ]);
-        if (!output.IsJson
-            && all.Select(FindingOf).OfType<Finding>().OrderByDescending(finding => finding.Danger).ToList() is { Count: > 0 } findings)
+        List<Column<ConnectorStatus>> columns =
+        [
+            new("connector", status => status.Name),
+            new("type", status => status.Kind),
+            new("state", status => WordOf(status.Condition)),
+            new("tasks", status => status.Tasks.Count),
+            new("running", status => status.Tasks.Count(task => task.Condition == Condition.Running)),
+            new("notices", status => NoticesOf(status).Count),
+            new("dropped", status => status.DroppedRecords),
+        ];
+        if (output.IsJson)
+        {
+            columns.Add(new("reason", status => status.Reason));
+            columns.Add(new("problem", status => FindingOf(status)?.Problem));
+            columns.Add(new("remedy", status => FindingOf(status)?.Remedy));
+        }
+
+        output.Rows(connectors, "There are no connectors. Try: milena connect apply --help", [.. columns]);
+        if (output.IsJson)
+        {
+            return;
+        }
+
+        // People read the sentences below the table, where they are not cut into a column.
+        var findings = connectors.Select(FindingOf).OfType<Finding>().OrderByDescending(finding => finding.Danger).ToList();
+        if (findings.Count > 0)
         {
             output.Done("");
             findings.ForEach(finding => output.Done($"{finding}"));
@@ -59,29 +66,37 @@ internal static class ConnectStatus
     private static void WriteOne(Output output, ConnectorStatus status)
     {
         var finding = FindingOf(status);
-        (string, object?)[] reason = output.IsJson ? [("reason", status.Reason)] : [];
-        (string, object?)[] result = output.IsJson || finding is not null ? [("problem", finding?.Problem), ("remedy", finding?.Remedy)] : [];
-        output.Details(
+        List<(string, object?)> fields =
         [
             ("connector", status.Name),
             ("type", status.Kind),
             ("state", WordOf(status.Condition)),
             ("worker", status.State.Worker),
-            .. reason,
-            .. result,
-            ("tasks", new Table<(int Index, JobState Item)>(
-                [.. status.Tasks.Index()],
-                new("task", task => task.Index),
-                new("state", task => WordOf(task.Item.Condition)),
-                new("worker", task => task.Item.Worker),
-                new("dropped", task => task.Item.Dropped?.Total ?? 0),
-                new("reason", task => task.Item.Reason ?? task.Item.Unconfirmed))),
-            ("notices", new Table<(int? Task, string Subject, string Text)>(
-                NoticesOf(status),
-                new("task", notice => notice.Task),
-                new("subject", notice => notice.Subject),
-                new("notice", notice => notice.Text))),
-        ]);
+        ];
+        if (output.IsJson)
+        {
+            fields.Add(("reason", status.Reason));
+        }
+
+        if (output.IsJson || finding is not null)
+        {
+            fields.Add(("problem", finding?.Problem));
+            fields.Add(("remedy", finding?.Remedy));
+        }
+
+        var tasks = new Table<(int Index, JobState Item)>(
+            [.. status.Tasks.Index()],
+            new("task", task => task.Index),
+            new("state", task => WordOf(task.Item.Condition)),
+            new("worker", task => task.Item.Worker),
+            new("dropped", task => task.Item.Dropped?.Total ?? 0),
+            new("reason", task => task.Item.Reason ?? task.Item.Unconfirmed));
+        var notices = new Table<(int? Task, string Subject, string Text)>(
+            NoticesOf(status),
+            new("task", notice => notice.Task),
+            new("subject", notice => notice.Subject),
+            new("notice", notice => notice.Text));
+        output.Details([.. fields, ("tasks", tasks), ("notices", notices)]);
     }
 
     private static Finding? FindingOf(ConnectorStatus status) =>

@@ -31,12 +31,17 @@ internal static class ConnectorFile
         return JsonElement.Parse(body.ToJsonString());
     }
 
-    private static (JsonObject Settings, string? Name, string? State) ReadAll(string file, Action<string> tell) => UserFiles.Read(file, bytes =>
+    private static (JsonObject Settings, string? Name, string? State) ReadAll(string file, Action<string> warn) => UserFiles.Read(file, bytes =>
     {
         var isJson = file.EndsWith(".json", StringComparison.OrdinalIgnoreCase)
             || TextFile.DecodeUnicode(bytes, null, out _).TrimStart() is ['{' or '[' or '/' or '"', ..];
-        var text = TextFile.Decode(bytes, isJson ? Comments.Json : Comments.Properties, UserFiles.About(file, tell));
-        return isJson ? ReadJson(text, UserFiles.About(file, tell)) : (ReadProperties(text), null, null);
+        var warnAboutFile = UserFiles.About(file, warn);
+        if (isJson)
+        {
+            return ReadJson(TextFile.Decode(bytes, Comments.Json, warnAboutFile), warnAboutFile);
+        }
+
+        return (ReadProperties(TextFile.Decode(bytes, Comments.Properties, warnAboutFile)), null, null);
     });
 
     private static JsonObject ReadProperties(string text) =>
@@ -54,13 +59,17 @@ internal static class ConnectorFile
 
             var root = document.RootElement;
             var isWrapped = root.TryGetProperty("config", out var config) && config.ValueKind == JsonValueKind.Object;
-            foreach (var warning in isWrapped ? ConnectorKeys.CheckRequest(root) : [])
+            if (isWrapped)
             {
-                warn(warning.Message);
+                foreach (var warning in ConnectorKeys.CheckRequest(root))
+                {
+                    warn(warning.Message);
+                }
             }
 
+            var settingsElement = isWrapped ? config : root;
             var settings = new JsonObject();
-            foreach (var setting in (isWrapped ? config : root).EnumerateObject())
+            foreach (var setting in settingsElement.EnumerateObject())
             {
                 if (settings.ContainsKey(setting.Name))
                 {
@@ -70,9 +79,9 @@ internal static class ConnectorFile
                 settings[setting.Name] = JsonNode.Parse(setting.Value.GetRawText(), documentOptions: Lenient);
             }
 
-            return (settings, Around("name"), Around(InitialState) is { Length: > 0 } state ? state : null);
+            return (settings, ReadWrapperMember("name"), ReadWrapperMember(InitialState) is { Length: > 0 } state ? state : null);
 
-            string? Around(string member) => isWrapped && root.TryGetProperty(member, out var value) ? value.ToString() : null;
+            string? ReadWrapperMember(string member) => isWrapped && root.TryGetProperty(member, out var value) ? value.ToString() : null;
         }
         catch (JsonException e)
         {

@@ -79,8 +79,9 @@ internal static class SchemaCommands
                 await session.Http.RequestAsync(HttpMethod.Delete, path).ConfigureAwait(false);
             }
 
-            var now = (string?)(await session.Http.RequestJsonAsync($"{path}?defaultToGlobal=true").ConfigureAwait(false))["compatibilityLevel"];
-            session.Output.Done(now ?? "", ("subject", session.Get(name)), ("compatibility", now));
+            var config = await session.Http.RequestJsonAsync($"{path}?defaultToGlobal=true").ConfigureAwait(false);
+            var currentLevel = (string?)config["compatibilityLevel"];
+            session.Output.Done(currentLevel ?? "", ("subject", session.Get(name)), ("compatibility", currentLevel));
         }, service: Service.Registry) { name, set, reset };
     }
 
@@ -93,12 +94,9 @@ internal static class SchemaCommands
         return new ClusterCommand("delete", "delete a subject, or one of its versions", async session =>
         {
             var text = session.Get(name);
-            var colon = text.LastIndexOf(':');
-            var hasVersion = colon > 0 && int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out _);
-            var path = hasVersion
-                ? $"subjects/{Uri.EscapeDataString(text[..colon])}/versions/{text[(colon + 1)..]}"
-                : $"subjects/{Uri.EscapeDataString(text)}";
-            session.Confirm(yes, $"This deletes {text}{(session.Get(permanent) ? " for good" : "")}.");
+            var path = GetSubjectOrVersionPath(text);
+            var permanence = session.Get(permanent) ? " for good" : "";
+            session.Confirm(yes, $"This deletes {text}{permanence}.");
             try
             {
                 await session.Http.RequestAsync(HttpMethod.Delete, path).ConfigureAwait(false);
@@ -115,6 +113,18 @@ internal static class SchemaCommands
 
             session.Output.Done($"Deleted {text}.", ("deleted", text), ("permanent", session.Get(permanent)));
         }, service: Service.Registry) { name, permanent, yes };
+    }
+
+    private static string GetSubjectOrVersionPath(string text)
+    {
+        var colon = text.LastIndexOf(':');
+        var hasVersion = colon > 0 && int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out _);
+        if (hasVersion)
+        {
+            return $"subjects/{Uri.EscapeDataString(text[..colon])}/versions/{text[(colon + 1)..]}";
+        }
+
+        return $"subjects/{Uri.EscapeDataString(text)}";
     }
 
     private static Argument<string> Subject() => new Argument<string>("SUBJECT").Completing(Names);

@@ -23,7 +23,11 @@ internal sealed class ServiceClient : IDisposable
     /// <exception cref="CommandException">The address is not an HTTP URL, or a setting is invalid.</exception>
     public ServiceClient(Service service, string? url, Terminal terminal, ClientSettings? settings = null, TimeSpan? timeout = null)
     {
-        url ??= service == Service.Registry ? settings?.Registry : null;
+        if (service == Service.Registry)
+        {
+            url ??= settings?.Registry;
+        }
+
         _service = service;
         _waiting = new WaitIndicator(terminal);
         if (!Uri.TryCreate((url ?? service.Address).TrimEnd('/') + "/", UriKind.Absolute, out var address)
@@ -34,8 +38,9 @@ internal sealed class ServiceClient : IDisposable
 
         _http = ServiceHttp.Open(address, settings ?? ClientSettings.None);
         _http.Timeout = timeout ?? Timeout;
-        LogsIn = _http.DefaultRequestHeaders.Authorization is not null || LoginStore.OfUser.Find(address) is not null
-            || (address.Scheme == Uri.UriSchemeHttps && settings?.ServiceTls.Current.Identity is not null);
+        LogsIn = _http.DefaultRequestHeaders.Authorization is not null
+            || LoginStore.OfUser.Find(address) is not null
+            || HasClientCertificate(address, settings);
         // Remove the credentials, because error messages print the address.
         _address = new UriBuilder(address) { UserName = "", Password = "" }.Uri;
     }
@@ -49,13 +54,13 @@ internal sealed class ServiceClient : IDisposable
     /// <param name="path">Below the server's address, with its names encoded.</param>
     /// <param name="body">Null for none.</param>
     /// <returns>The body of the response.</returns>
-    /// <exception cref="RejectedException">The server finds fault with what it is asked for.</exception>
-    /// <exception cref="CommandException">There is no response, or none of such a server.</exception>
+    /// <exception cref="RejectedException">The server rejects the request.</exception>
+    /// <exception cref="CommandException">There is no response, or it does not come from this kind of service.</exception>
     public async Task<string> RequestAsync(HttpMethod method, string path, JsonNode? body = null, CancellationToken cancellation = default)
     {
         using var request = new HttpRequestMessage(method, new Uri(_address, path));
         request.Content = body is null ? null : new StringContent(body.ToJsonString(), Encoding.UTF8, _service.MediaType);
-        using var silence = _waiting.For($"{_address}");
+        using var waitNotice = _waiting.For($"{_address}");
         try
         {
             using var response = await _http.SendAsync(request, cancellation).ConfigureAwait(false);
@@ -68,28 +73,21 @@ internal sealed class ServiceClient : IDisposable
             var message = MessageIn(text);
             if (response.StatusCode == HttpStatusCode.Unauthorized)
             {
-                throw new CommandException(
-                    $"{_address} {(request.Headers.Authorization is null ? "requires authentication" : "rejects the credentials")}: "
-                        + "give it a file with basic.auth.user.info=NAME:PASSWORD by --config."
-                        + (response.Headers.WwwAuthenticate.Any(challenge => challenge.Scheme == "Bearer")
-                            ? $" For single sign-on, give 'milena login' this address with {_service.Option}."
-                            : ""),
-                    ExitCodes.Failure);
+                throw CreateAuthenticationError(request, response);
             }
 
-            throw message is not null
-                && response.StatusCode is HttpStatusCode.BadRequest or HttpStatusCode.Forbidden or HttpStatusCode.NotFound or HttpStatusCode.Conflict
-                    or HttpStatusCode.UnprocessableEntity
-                ? new RejectedException(message)
-                : new CommandException(
-                    $"{_address} responds with status {(int)response.StatusCode}: {message ?? response.ReasonPhrase}", ExitCodes.Unreachable);
+            if (message is not null && IsRejection(response.StatusCode))
+            {
+                throw new RejectedException(message);
+            }
+
+            throw new CommandException(
+                $"{_address} responds with status {(int)response.StatusCode}: {message ?? response.ReasonPhrase}", ExitCodes.Unreachable);
         }
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {
-            throw new CommandException(
-                $"The {_service.Name} {_address} cannot be reached: "
-                    + $"{(e is HttpRequestException ? e.Message : $"no response within {_http.Timeout.TotalSeconds} s")}",
-                ExitCodes.Unreachable);
+            var reason = e is HttpRequestException ? e.Message : $"no response within {_http.Timeout.TotalSeconds} s";
+            throw new CommandException($"The {_service.Name} {_address} cannot be reached: {reason}", ExitCodes.Unreachable);
         }
     }
 
@@ -108,6 +106,25 @@ internal sealed class ServiceClient : IDisposable
     }
 
     public void Dispose() => _http.Dispose();
+
+    private static bool HasClientCertificate(Uri address, ClientSettings? settings) =>
+        address.Scheme == Uri.UriSchemeHttps && settings?.ServiceTls.Current.Identity is not null;
+
+    private static bool IsRejection(HttpStatusCode status) =>
+        status is HttpStatusCode.BadRequest or HttpStatusCode.Forbidden or HttpStatusCode.NotFound
+            or HttpStatusCode.Conflict or HttpStatusCode.UnprocessableEntity;
+
+    private CommandException CreateAuthenticationError(HttpRequestMessage request, HttpResponseMessage response)
+    {
+        var problem = request.Headers.Authorization is null ? "requires authentication" : "rejects the credentials";
+        var message = $"{_address} {problem}: give it a file with basic.auth.user.info=NAME:PASSWORD by --config.";
+        if (response.Headers.WwwAuthenticate.Any(challenge => challenge.Scheme == "Bearer"))
+        {
+            message += $" For single sign-on, give 'milena login' this address with {_service.Option}.";
+        }
+
+        return new CommandException(message, ExitCodes.Failure);
+    }
 
     /// <summary>The message of an error response; null if the text does not have the service's error format.</summary>
     private static string? MessageIn(string text)

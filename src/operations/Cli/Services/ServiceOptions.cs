@@ -19,8 +19,17 @@ internal sealed class ServiceOptions
 
     public IReadOnlyList<Option> All => [.. _urls.Values];
 
-    public ServiceConnections Open(Session session) => new(
-        session, service => session.Get(_urls[service]) ?? (service == Service.Registry ? session.Settings.Registry : null));
+    public ServiceConnections Open(Session session) => new(session, service => FindUrl(session, service));
+
+    private string? FindUrl(Session session, Service service)
+    {
+        if (session.Get(_urls[service]) is { } url)
+        {
+            return url;
+        }
+
+        return service == Service.Registry ? session.Settings.Registry : null;
+    }
 }
 
 /// <summary>The connections of one command to the services. Each is made when it is first used.</summary>
@@ -33,7 +42,7 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
 
     public ResourceServers Servers => new(() => session.Admin, () => Of(Service.Registry), () => Of(Service.Connect), () => Of(Service.Sql));
 
-    /// <summary>Whether an error comes from a service, or from the way to it.</summary>
+    /// <summary>Whether an error comes from a service, or from the connection to it.</summary>
     public static bool IsOfService(Exception error) => error is ServiceException or SqlClientException or JsonException || IsUnreachable(error);
 
     public static bool IsUnreachable(Exception error) => error is HttpRequestException or TaskCanceledException { InnerException: TimeoutException };
@@ -52,9 +61,13 @@ internal sealed class ServiceConnections(Session session, Func<Service, string?>
         {
             if (!_open.TryGetValue(service, out var http))
             {
-                _open[service] = http = IsKnown(service)
-                    ? Open(named(service) ?? service.Address, service.Option, session.Settings)
-                    : throw new CommandException($"Name the {service.Name} of this cluster with {service.Option} URL.");
+                if (!IsKnown(service))
+                {
+                    throw new CommandException($"Name the {service.Name} of this cluster with {service.Option} URL.");
+                }
+
+                http = Open(named(service) ?? service.Address, service.Option, session.Settings);
+                _open[service] = http;
             }
 
             return http;
