@@ -29,9 +29,7 @@ internal sealed class Session : IAsyncDisposable
         Output = new Output(terminal.Output, isJson: Get(shared.Output) == "json");
         _settings = new(ReadSettings);
         _client = new(Connect);
-        _http = new(() =>
-            new ServiceClient(
-                shared.Service ?? throw new InvalidOperationException("The command asks no service."), Get(shared.Url), terminal, Settings));
+        _http = new(CreateServiceClient);
     }
 
     public Terminal Terminal { get; }
@@ -132,13 +130,33 @@ internal sealed class Session : IAsyncDisposable
         return ValueTask.CompletedTask;
     }
 
-    private static string DefaultServerOf(ClientSettings settings) => settings.Servers
-        ?? (Environment.GetEnvironmentVariable(SharedOptions.ServerVariable) is { Length: > 0 } server ? server : SharedOptions.DefaultServer);
+    private static string DefaultServerOf(ClientSettings settings)
+    {
+        if (settings.Servers is { } servers)
+        {
+            return servers;
+        }
+
+        var fromEnvironment = Environment.GetEnvironmentVariable(SharedOptions.ServerVariable);
+        return string.IsNullOrEmpty(fromEnvironment) ? SharedOptions.DefaultServer : fromEnvironment;
+    }
 
     private ClientSettings ReadSettings()
     {
         var settings = ClientSettings.Read(ConfigFile, Terminal.Errors.WriteLine);
-        return _shared.Service is null ? settings.WithLogin(LoginStore.OfUser, Get(_shared.Server) ?? DefaultServerOf(settings)) : settings;
+        if (_shared.Service is not null)
+        {
+            return settings;
+        }
+
+        var server = Get(_shared.Server) ?? DefaultServerOf(settings);
+        return settings.WithLogin(LoginStore.OfUser, server);
+    }
+
+    private ServiceClient CreateServiceClient()
+    {
+        var service = _shared.Service ?? throw new InvalidOperationException("The command asks no service.");
+        return new ServiceClient(service, Get(_shared.Url), Terminal, Settings);
     }
 
     private void Stop(PosixSignalContext signal)

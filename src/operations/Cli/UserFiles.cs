@@ -23,8 +23,16 @@ internal static class UserFiles
     /// <param name="known">Other keys get a warning; null if the caller checks them.</param>
     public static Dictionary<string, string> ReadSettings(string file, Action<string> tell, KnownKeys? known = null)
     {
-        var settings = Read(file, bytes => SettingsOf(TextFile.DecodeSecrets(bytes, Comments.Properties, About(file, tell))));
-        known?.Check(settings.Keys).ToList().ForEach(About(file, tell));
+        var warn = About(file, tell);
+        var settings = Read(file, bytes => SettingsOf(TextFile.DecodeSecrets(bytes, Comments.Properties, warn)));
+        if (known is not null)
+        {
+            foreach (var warning in known.Check(settings.Keys))
+            {
+                warn(warning);
+            }
+        }
+
         return settings;
     }
 
@@ -48,8 +56,18 @@ internal static class UserFiles
     public static Action<string> About(string file, Action<string> tell) => notice => tell($"milena: {file}: {notice}");
 
     /// <summary>Opens standard input. The stream can seek if a shell on Unix has redirected a file to it.</summary>
-    public static Stream OpenInput() => Console.IsInputRedirected && !OperatingSystem.IsWindows()
-        && new FileStream(new SafeFileHandle(0, ownsHandle: false), FileAccess.Read) is { CanSeek: true } file
-        ? file
-        : Console.OpenStandardInput();
+    public static Stream OpenInput()
+    {
+        if (Console.IsInputRedirected && !OperatingSystem.IsWindows())
+        {
+            const int StandardInputDescriptor = 0;
+            var file = new FileStream(new SafeFileHandle(StandardInputDescriptor, ownsHandle: false), FileAccess.Read);
+            if (file.CanSeek)
+            {
+                return file;
+            }
+        }
+
+        return Console.OpenStandardInput();
+    }
 }

@@ -6,12 +6,12 @@ internal sealed class WaitIndicator(Terminal terminal)
     private static readonly TimeSpan Silence = TimeSpan.FromSeconds(2);
 
     /// <param name="server">The server that is called. Dispose the result to end the wait.</param>
-    public IDisposable For(string server) =>
-        new Timer(
-            _ => Print($"{CommandTree.Program}: waiting for a response from {server}"),
-            null,
-            terminal.HasScreen ? Silence : Timeout.InfiniteTimeSpan,
-            Timeout.InfiniteTimeSpan);
+    public IDisposable For(string server)
+    {
+        var dueTime = terminal.HasScreen ? Silence : Timeout.InfiniteTimeSpan;
+        return new Timer(_ => PrintNotice(server), state: null, dueTime, period: Timeout.InfiniteTimeSpan);
+    }
 
-    private void Print(string text) => terminal.Errors.WriteLine(text);
+    private void PrintNotice(string server) =>
+        terminal.Errors.WriteLine($"{CommandTree.Program}: waiting for a response from {server}");
 }

@@ -65,9 +65,8 @@ public sealed record BackupManifest(
             }
 
             var text = file.RootElement.GetProperty("backup").GetRawText();
-            var manifest = file.RootElement.GetProperty("sha256").GetString() == HashOf(text)
-                ? JsonSerializer.Deserialize<BackupManifest>(text, Json)
-                : null;
+            var hasValidChecksum = file.RootElement.GetProperty("sha256").GetString() == HashOf(text);
+            var manifest = hasValidChecksum ? JsonSerializer.Deserialize<BackupManifest>(text, Json) : null;
             // Names become paths, and must not lead out of the folder.
             if (manifest is null || !manifest.Topics.All(topic => TopicNames.IsValid(topic.Name)))
             {

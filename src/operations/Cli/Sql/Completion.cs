@@ -19,7 +19,7 @@ internal sealed partial class Completion(Func<SqlClient> client)
     public static int StartOf(string text, int cursor)
     {
         var start = cursor;
-        while (start > 0 && (char.IsLetterOrDigit(text[start - 1]) || text[start - 1] is '_' or '`'))
+        while (start > 0 && IsWordCharacter(text[start - 1]))
         {
             start--;
         }
@@ -39,60 +39,82 @@ internal sealed partial class Completion(Func<SqlClient> client)
     public async Task<IReadOnlyList<string>> FindAsync(string text, int cursor)
     {
         var start = StartOf(text, cursor);
-        var word = text[start..cursor];
+        var prefix = text[start..cursor].TrimStart('`');
         var sources = await SourcesAsync();
-        IEnumerable<string> found = NeedsSource().IsMatch(text[..start])
-            ? sources
-            : [.. await ColumnsAsync(text, sources), .. SqlWords.Phrases, .. await FunctionsAsync(), .. sources];
-        return [.. found.Where(item => item.TrimStart('`').StartsWith(word.TrimStart('`'), StringComparison.OrdinalIgnoreCase)).Distinct()];
+        List<string> candidates = [];
+        if (!NeedsSource().IsMatch(text[..start]))
+        {
+            candidates.AddRange(await ColumnsAsync(text, sources));
+            candidates.AddRange(SqlWords.Phrases);
+            candidates.AddRange(await FunctionsAsync());
+        }
+
+        candidates.AddRange(sources);
+        return [.. candidates.Where(item => item.TrimStart('`').StartsWith(prefix, StringComparison.OrdinalIgnoreCase)).Distinct()];
     }
 
-    private async Task<string[]> SourcesAsync() => _sources ??= await TryAsync(async cancellationToken =>
-        [
-            .. (await client().ListStreamsAsync(cancellationToken))
-                .Concat(await client().ListTablesAsync(cancellationToken))
-                .Select(source => SqlNames.Quoted(source.Name))
-        ]);
+    private static bool IsWordCharacter(char character) => char.IsLetterOrDigit(character) || character is '_' or '`';
 
-    private async Task<string[]> FunctionsAsync() => _functions ??= await TryAsync(async cancellationToken =>
-        [
-            .. (await client().ExecuteAsync("LIST FUNCTIONS;", cancellationToken))
-                .SelectMany(
-                    result => ResponseParser.ListOf(ResponseParser.PropertyOf(result.Json, "functions"),
-                        function => $"{ResponseParser.TextOf(function, "name")}("))
-        ]);
+    private async Task<string[]> SourcesAsync() => _sources ??= await TryAsync(ListSourcesAsync);
+
+    private async Task<string[]> FunctionsAsync() => _functions ??= await TryAsync(ListFunctionsAsync);
 
     /// <summary>The columns of the sources that the statement names.</summary>
     private async Task<IReadOnlyList<string>> ColumnsAsync(string text, string[] sources)
     {
         var columns = new List<string>();
-        foreach (var source in Name()
-            .Matches(text)
-            .Select(name => name.Value)
-            .Distinct()
-            .Select(name => Array.Find(sources, source => source.Equals(name, StringComparison.OrdinalIgnoreCase)))
-            .OfType<string>())
+        foreach (var name in Name().Matches(text).Select(match => match.Value).Distinct())
         {
-            if (!_columns.TryGetValue(source, out var own))
+            var source = Array.Find(sources, candidate => candidate.Equals(name, StringComparison.OrdinalIgnoreCase));
+            if (source is null)
             {
-                _columns[source] = own = await TryAsync(
-                    async cancellationToken =>
-                        [.. (await client().DescribeAsync(source, cancellationToken)).Columns.Select(column => SqlNames.Quoted(column.Name))]);
+                continue;
             }
 
-            columns.AddRange(own);
+            if (!_columns.TryGetValue(source, out var sourceColumns))
+            {
+                sourceColumns = await TryAsync(cancellationToken => ListColumnsAsync(source, cancellationToken));
+                _columns[source] = sourceColumns;
+            }
+
+            columns.AddRange(sourceColumns);
         }
 
         return columns;
     }
 
+    private async Task<string[]> ListSourcesAsync(CancellationToken cancellationToken)
+    {
+        var streams = await client().ListStreamsAsync(cancellationToken);
+        var tables = await client().ListTablesAsync(cancellationToken);
+        return [.. streams.Concat(tables).Select(source => SqlNames.Quoted(source.Name))];
+    }
+
+    private async Task<string[]> ListFunctionsAsync(CancellationToken cancellationToken)
+    {
+        List<string> names = [];
+        foreach (var result in await client().ExecuteAsync("LIST FUNCTIONS;", cancellationToken))
+        {
+            var functions = ResponseParser.PropertyOf(result.Json, "functions");
+            names.AddRange(ResponseParser.ListOf(functions, function => $"{ResponseParser.TextOf(function, "name")}("));
+        }
+
+        return [.. names];
+    }
+
+    private async Task<string[]> ListColumnsAsync(string source, CancellationToken cancellationToken)
+    {
+        var description = await client().DescribeAsync(source, cancellationToken);
+        return [.. description.Columns.Select(column => SqlNames.Quoted(column.Name))];
+    }
+
     /// <returns>Empty if the server does not respond. The user continues typing, and the next statement reports the error.</returns>
-    private static async Task<string[]> TryAsync(Func<CancellationToken, Task<string[]>> ask)
+    private static async Task<string[]> TryAsync(Func<CancellationToken, Task<string[]>> query)
     {
         using var timeout = new CancellationTokenSource(Timeout);
         try
         {
-            return await ask(timeout.Token);
+            return await query(timeout.Token);
         }
         catch (Exception e) when (e is SqlClientException or HttpRequestException or OperationCanceledException)
         {

@@ -125,8 +125,8 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
     private void WriteSource(JsonElement source)
     {
         var window = ResponseParser.TextOf(source, "windowType");
-        screen.WriteLine(
-            $"{ResponseParser.TextOf(source, "type")} {ResponseParser.TextOf(source, "name")}{(window.Length > 0 ? $" with {window} windows" : "")}");
+        var windowNote = window.Length > 0 ? $" with {window} windows" : "";
+        screen.WriteLine($"{ResponseParser.TextOf(source, "type")} {ResponseParser.TextOf(source, "name")}{windowNote}");
         WriteColumns(source);
         if (ResponseParser.TextOf(source, "extended") != "True")
         {
@@ -150,19 +150,22 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
     {
         WriteProperties(query, "id", "queryType", "state", "statementText", "sources", "sinks", "consumerGroupId", "overriddenProperties");
         WriteColumns(query);
-        foreach (var (text, title) in new[] { ("executionPlan", "Execution plan"), ("topology", "Topology") })
+        foreach (var (property, title) in new[] { ("executionPlan", "Execution plan"), ("topology", "Topology") })
         {
-            if (ResponseParser.TextOf(query, text) is { Length: > 0 } shown)
+            if (ResponseParser.TextOf(query, property) is { Length: > 0 } content)
             {
-                screen.WriteLine($"\n{title}:\n{shown}");
+                screen.WriteLine($"\n{title}:\n{content}");
             }
         }
 
         foreach (var error in ResponseParser.ListOf(ResponseParser.PropertyOf(query, "queryErrors"), error => error))
         {
-            var time = ResponseParser.PropertyOf(error, "timestamp") is { ValueKind: JsonValueKind.Number } number
-                ? DateTimeOffset.FromUnixTimeMilliseconds(number.GetInt64()).ToString("u")
-                : "";
+            var time = "";
+            if (ResponseParser.PropertyOf(error, "timestamp") is { ValueKind: JsonValueKind.Number } timestamp)
+            {
+                time = DateTimeOffset.FromUnixTimeMilliseconds(timestamp.GetInt64()).ToString("u");
+            }
+
             screen.WriteLine($"{time} {ResponseParser.TextOf(error, "type")} error: {ResponseParser.TextOf(error, "errorMessage")}");
         }
     }
@@ -173,40 +176,58 @@ internal sealed class ResponsePrinter(Screen screen, OutputFormat format, TableS
         foreach (var variant in ResponseParser.ListOf(ResponseParser.PropertyOf(function, "functions"), variant => variant))
         {
             var arguments = ResponseParser.ListOf(ResponseParser.PropertyOf(variant, "arguments"), argument => argument);
-            var names = arguments.Select(argument => $"{ResponseParser.TextOf(argument, "name")} {ResponseParser.TextOf(argument, "type")}{(ResponseParser.TextOf(argument, "isVariadic") == "True" ? "..." : "")}".Trim());
+            var parameters = string.Join(", ", arguments.Select(FormatParameter));
             screen.WriteLine(
-                $"\n{ResponseParser.TextOf(function, "name")}({string.Join(", ", names)}) returns {ResponseParser.TextOf(variant, "returnType")}");
-            foreach (var text in arguments.Select(argument =>
-                $"{ResponseParser.TextOf(argument, "name")}: {ResponseParser.TextOf(argument, "description")}")
-                .Prepend(ResponseParser.TextOf(variant, "description")))
+                $"\n{ResponseParser.TextOf(function, "name")}({parameters}) returns {ResponseParser.TextOf(variant, "returnType")}");
+            WriteDescriptionUnlessEmpty(ResponseParser.TextOf(variant, "description"));
+            foreach (var argument in arguments)
             {
-                if (text.Trim().TrimEnd(':').Length > 0 && !text.EndsWith(": ", StringComparison.Ordinal))
-                {
-                    screen.WriteLine($"  {text}");
-                }
+                WriteDescriptionUnlessEmpty(
+                    $"{ResponseParser.TextOf(argument, "name")}: {ResponseParser.TextOf(argument, "description")}");
             }
         }
     }
 
-    private void WriteColumns(JsonElement described) =>
-        WriteTable(
-            ["Column", "Type", "Key"],
-            [
-                .. ResponseParser.ColumnsOf(ResponseParser.PropertyOf(described, "fields"))
-                    .Select(column => new[] { column.Name, column.Type, column.IsKey ? "KEY" : "" })
-            ]);
+    private static string FormatParameter(JsonElement argument)
+    {
+        var ellipsis = ResponseParser.TextOf(argument, "isVariadic") == "True" ? "..." : "";
+        return $"{ResponseParser.TextOf(argument, "name")} {ResponseParser.TextOf(argument, "type")}{ellipsis}".Trim();
+    }
 
-    private void WriteList(JsonElement list, (string Header, string Property)[] columns) => WriteTable(
-        [.. columns.Select(column => column.Header)],
-        ResponseParser.ListOf<IReadOnlyList<string>>(list,
-            element => [.. columns.Select(column => TextOf(SqlResponses.ShownOf(element, column.Property)))]));
+    private void WriteDescriptionUnlessEmpty(string text)
+    {
+        if (text.Trim().TrimEnd(':').Length > 0 && !text.EndsWith(": ", StringComparison.Ordinal))
+        {
+            screen.WriteLine($"  {text}");
+        }
+    }
+
+    private void WriteColumns(JsonElement description)
+    {
+        var columns = ResponseParser.ColumnsOf(ResponseParser.PropertyOf(description, "fields"));
+        var rows = columns.Select(column => new[] { column.Name, column.Type, column.IsKey ? "KEY" : "" });
+        WriteTable(["Column", "Type", "Key"], [.. rows]);
+    }
+
+    private void WriteList(JsonElement list, (string Header, string Property)[] columns)
+    {
+        WriteTable([.. columns.Select(column => column.Header)], ResponseParser.ListOf(list, FormatRow));
+
+        IReadOnlyList<string> FormatRow(JsonElement element) =>
+            [.. columns.Select(column => TextOf(SqlResponses.ShownOf(element, column.Property)))];
+    }
 
     /// <param name="names">The properties to write, in this order; all if empty.</param>
-    private void WriteProperties(JsonElement described, params string[] names)
+    private void WriteProperties(JsonElement description, params string[] names)
     {
-        foreach (var name in names.Length > 0 ? names : [.. described.EnumerateObject().Select(property => property.Name)])
+        if (names.Length == 0)
         {
-            if (TextOf(SqlResponses.ShownOf(described, name)) is { Length: > 0 } text)
+            names = [.. description.EnumerateObject().Select(property => property.Name)];
+        }
+
+        foreach (var name in names)
+        {
+            if (TextOf(SqlResponses.ShownOf(description, name)) is { Length: > 0 } text)
             {
                 screen.WriteLine($"{name,-20} {text}");
             }

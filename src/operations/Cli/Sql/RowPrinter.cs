@@ -18,8 +18,8 @@ internal enum OutputFormat
 }
 
 /// <summary>Prints the rows of one query as they arrive.</summary>
-/// <param name="goesOn">Whether it is a push query, which waits for new rows.</param>
-internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettings settings, IReadOnlyList<SqlColumn> columns, bool goesOn)
+/// <param name="isPushQuery">Whether it is a push query, which waits for new rows.</param>
+internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettings settings, IReadOnlyList<SqlColumn> columns, bool isPushQuery)
 {
     /// <summary>How many rows are sampled to choose the column widths of a table.</summary>
     private const int MaxSample = 200;
@@ -35,8 +35,8 @@ internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettin
     public static string TextOf(JsonElement value) => value.ValueKind == JsonValueKind.String ? value.GetString()! : value.GetRawText();
 
     /// <summary>A line of CSV (RFC 4180). No value becomes a formula when a spreadsheet opens it.</summary>
-    public static string CsvOf(IEnumerable<string> values) => string.Join(',', values.Select(RecordExport.WithoutFormula).Select(
-        value => value.AsSpan().ContainsAny("\",\r\n") ? $"\"{value.Replace("\"", "\"\"", StringComparison.Ordinal)}\"" : value));
+    public static string CsvOf(IEnumerable<string> values) =>
+        string.Join(',', values.Select(RecordExport.WithoutFormula).Select(QuoteCsvField));
 
     public void Write(SqlRow row)
     {
@@ -64,7 +64,7 @@ internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettin
             _sample.Add([.. values.Select(TextOf)]);
             if (_sample.Count == MaxSample)
             {
-                Show(isAll: false);
+                Show(hasAllRows: false);
             }
         }
     }
@@ -74,9 +74,10 @@ internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettin
     /// </summary>
     public void Pause()
     {
-        if (_sample.Count > 0 || (goesOn && _table is null && format == OutputFormat.Table))
+        var needsHeader = isPushQuery && _table is null && format == OutputFormat.Table;
+        if (_sample.Count > 0 || needsHeader)
         {
-            Show(isAll: false);
+            Show(hasAllRows: false);
         }
     }
 
@@ -90,17 +91,28 @@ internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettin
         {
             if (_table is null)
             {
-                Show(isAll: true);
+                Show(hasAllRows: true);
             }
 
             screen.WriteLine(_rows == 1 ? "1 row" : $"{_rows} rows");
         }
     }
 
-    private void Show(bool isAll)
+    private static string QuoteCsvField(string value)
+    {
+        if (!value.AsSpan().ContainsAny("\",\r\n"))
+        {
+            return value;
+        }
+
+        var escaped = value.Replace("\"", "\"\"", StringComparison.Ordinal);
+        return $"\"{escaped}\"";
+    }
+
+    private void Show(bool hasAllRows)
     {
         var areNumbers = columns.Select(column => column.Type.Split('(')[0] is "INTEGER" or "BIGINT" or "DOUBLE" or "DECIMAL").ToArray();
-        _table = new TextTable(_headers, areNumbers, _sample, screen.Width, fills: !isAll, settings);
+        _table = new TextTable(_headers, areNumbers, _sample, screen.Width, fills: !hasAllRows, settings);
         screen.WriteLine(_table.Head);
         foreach (var row in _sample)
         {

@@ -32,7 +32,8 @@ internal sealed class Screen(Terminal terminal, Func<int>? width) : IDisposable
     {
         var spool = new StreamWriter(file) { AutoFlush = true };
         StopSpool();
-        (_spool, Spool) = (spool, Path.GetFullPath(file));
+        Spool = Path.GetFullPath(file);
+        _spool = spool;
     }
 
     public void StopSpool()

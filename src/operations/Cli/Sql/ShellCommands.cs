@@ -47,7 +47,7 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
 
         var words = Word()
             .Matches(statement.Trim().TrimEnd(';'))
-            .Select(word => word.Groups[1].Success ? word.Groups[1].Value.Replace("''", "'", StringComparison.Ordinal) : word.Value)
+            .Select(UnquoteWord)
             .ToArray();
         switch ((words[0].ToLowerInvariant(), words[1..]))
         {
@@ -119,6 +119,12 @@ internal sealed partial class ShellCommands(SqlShell shell, Screen screen)
         screen.WriteLine($"Milena {typeof(ShellCommands).Assembly.GetName().Version?.ToString(3)}");
         var server = await shell.Client.GetServerInfoAsync(cancellation);
         screen.WriteLine($"Server {server.Version} at {shell.Server}, {server.Status}, cluster {server.ClusterId}");
+    }
+
+    private static string UnquoteWord(Match word)
+    {
+        var quoted = word.Groups[1];
+        return quoted.Success ? quoted.Value.Replace("''", "'", StringComparison.Ordinal) : word.Value;
     }
 
     private static string NameOf(OutputFormat format) => format == OutputFormat.Table ? "TABULAR" : format.ToString().ToUpperInvariant();

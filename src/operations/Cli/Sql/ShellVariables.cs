@@ -17,9 +17,12 @@ internal sealed class ShellVariables
     public void Define(string assignment)
     {
         var equals = assignment.IndexOf('=', StringComparison.Ordinal);
-        Define(
-            assignment[..Math.Max(equals, 0)],
-            equals > 0 ? assignment[(equals + 1)..] : throw new CommandException($"--define needs NAME=VALUE, not '{assignment}'"));
+        if (equals <= 0)
+        {
+            throw new CommandException($"--define needs NAME=VALUE, not '{assignment}'");
+        }
+
+        Define(assignment[..equals], assignment[(equals + 1)..]);
     }
 
     public bool Undefine(string name) => _values.Remove(name);
@@ -29,20 +32,31 @@ internal sealed class ShellVariables
     {
         var result = new StringBuilder();
         var scanner = new SqlScanner();
-        var at = 0;
-        while (statement.IndexOf("${", at, StringComparison.Ordinal) is >= 0 and var start && statement.IndexOf('}', start) is >= 0 and var end)
+        var position = 0;
+        while (FindPlaceholder(statement, position) is (var start, var end))
         {
-            Append(statement[at..start]);
-            Append(!_values.TryGetValue(statement[(start + 2)..end], out var value) ? statement[start..(end + 1)]
+            AppendAndScan(statement[position..start]);
+            var name = statement[(start + "${".Length)..end];
+            if (!_values.TryGetValue(name, out var value))
+            {
+                AppendAndScan(statement[start..(end + 1)]);
+            }
+            else if (scanner.Place == SqlRegion.Text)
+            {
                 // Inside a string literal, double the value's quotes, which would otherwise end the literal.
-                : scanner.Place == SqlRegion.Text ? value.Replace("'", "''", StringComparison.Ordinal)
-                : value);
-            at = end + 1;
+                AppendAndScan(value.Replace("'", "''", StringComparison.Ordinal));
+            }
+            else
+            {
+                AppendAndScan(value);
+            }
+
+            position = end + 1;
         }
 
-        return result.Append(statement, at, statement.Length - at).ToString();
+        return result.Append(statement, position, statement.Length - position).ToString();
 
-        void Append(string part)
+        void AppendAndScan(string part)
         {
             result.Append(part);
             foreach (var character in part)
@@ -50,5 +64,18 @@ internal sealed class ShellVariables
                 scanner.Read(character);
             }
         }
+    }
+
+    /// <returns>The positions of the first and the last character of the next <c>${name}</c>; null if there is none.</returns>
+    private static (int Start, int End)? FindPlaceholder(string statement, int position)
+    {
+        var start = statement.IndexOf("${", position, StringComparison.Ordinal);
+        if (start < 0)
+        {
+            return null;
+        }
+
+        var end = statement.IndexOf('}', start);
+        return end < 0 ? null : (start, end);
     }
 }

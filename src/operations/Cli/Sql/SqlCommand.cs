@@ -11,6 +11,8 @@ namespace Milena.Cli.Sql;
 public sealed class SqlCommand : ICommand
 {
     private const string DefaultServer = "http://127.0.0.1:8088";
+    private const int HttpUnauthorized = 401;
+    private const int KsqlUnauthorized = 40100;
 
     public string Name => "sql";
 
@@ -36,49 +38,84 @@ public sealed class SqlCommand : ICommand
 
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        // The first word is a server's address, which no second word follows. So a host such as 'rest' is never taken for a typo.
-        if (arguments is [var word, var next, ..] && !next.StartsWith('-') && word.All(char.IsAsciiLetter)
-            && Spelling.FindMistyped(word, ["test", "migrations"]) is { } command)
+        ThrowIfMistypedSubcommand(arguments);
+        var options = new Arguments(arguments, "--server", "-e", "--execute", "-f", "--file", "--config", "--output", "-d", "--define");
+        if (options.Words.Count > 1)
         {
-            throw new CommandException($"'sql {word}' is no command. Did you mean 'milena sql {command}'?");
-        }
-
-        var read = new Arguments(arguments, "--server", "-e", "--execute", "-f", "--file", "--config", "--output", "-d", "--define");
-        if (read.Words.Count > 1)
-        {
-            throw new CommandException($"'{read.Words[1]}' is not expected. Statements stand behind -e, in quotes");
+            throw new CommandException($"'{options.Words[1]}' is not expected. Statements stand behind -e, in quotes");
         }
 
         using var pipe = ReferenceEquals(terminal.Output, Console.Out) ? OpenPipe() : null;
         using var screen = new Screen(
             terminal with { Output = pipe ?? terminal.Output }, Console.IsOutputRedirected ? null : () => Console.WindowWidth);
-        using var shell = OpenShell(read, screen);
-        (TextReader, string?)[] scripts =
-        [
-            .. read.All("-e").Concat(read.All("--execute")).Select(text => (new StringReader(text), (string?)null)),
-            .. read.All("-f").Concat(read.All("--file"))
-                .Select(file => (new StringReader(UserFiles.ReadText(file, Comments.Sql, screen.WriteError)), (string?)file))
-        ];
-        return scripts.Length > 0 ? await RunAllAsync(shell, screen, scripts)
-            : Console.IsInputRedirected || Console.IsOutputRedirected ? await RunAllAsync(shell, screen, [(OpenInput(screen), null)])
-            : await RunInteractiveAsync(shell, screen);
+        using var shell = OpenShell(options, screen);
+        var scripts = ReadScripts(options, screen);
+        if (scripts.Count > 0)
+        {
+            return await RunAllAsync(shell, screen, scripts);
+        }
+
+        if (Console.IsInputRedirected || Console.IsOutputRedirected)
+        {
+            return await RunAllAsync(shell, screen, [(OpenInput(screen), null)]);
+        }
+
+        return await RunInteractiveAsync(shell, screen);
     }
 
-    private static SqlShell OpenShell(Arguments read, Screen screen)
+    private static void ThrowIfMistypedSubcommand(IReadOnlyList<string> arguments)
+    {
+        // No second word follows a server's address. So a host such as 'rest' is never taken for a typo.
+        if (arguments is not [var word, var next, ..] || next.StartsWith('-'))
+        {
+            return;
+        }
+
+        if (word.All(char.IsAsciiLetter) && Spelling.FindMistyped(word, ["test", "migrations"]) is { } command)
+        {
+            throw new CommandException($"'sql {word}' is no command. Did you mean 'milena sql {command}'?");
+        }
+    }
+
+    private static List<(TextReader Text, string? File)> ReadScripts(Arguments options, Screen screen)
+    {
+        List<(TextReader Text, string? File)> scripts = [];
+        foreach (var text in options.All("-e").Concat(options.All("--execute")))
+        {
+            scripts.Add((new StringReader(text), null));
+        }
+
+        foreach (var file in options.All("-f").Concat(options.All("--file")))
+        {
+            scripts.Add((new StringReader(UserFiles.ReadText(file, Comments.Sql, screen.WriteError)), file));
+        }
+
+        return scripts;
+    }
+
+    private static OutputFormat ReadOutputFormat(Arguments options)
+    {
+        if (options.Find("--output") is not { } output)
+        {
+            return OutputFormat.Table;
+        }
+
+        return ShellCommands.FormatOf(output)
+            ?? throw new CommandException($"--output is table, json or csv, not '{output}'.{Hints.For(output, "table", "json", "csv")}");
+    }
+
+    private static SqlShell OpenShell(Arguments options, Screen screen)
     {
         try
         {
             var shell = new SqlShell(
-                read.Find("--server") ?? read.Words.FirstOrDefault() ?? DefaultServer,
+                options.Find("--server") ?? options.Words.FirstOrDefault() ?? DefaultServer,
                 screen,
-                ClientSettings.Read(read.Find("--config"), screen.WriteError))
+                ClientSettings.Read(options.Find("--config"), screen.WriteError))
             {
-                Format = read.Find("--output") is not { } output
-                    ? OutputFormat.Table
-                    : ShellCommands.FormatOf(output)
-                        ?? throw new CommandException($"--output is table, json or csv, not '{output}'.{Hints.For(output, "table", "json", "csv")}"),
+                Format = ReadOutputFormat(options),
             };
-            foreach (var variable in read.All("-d").Concat(read.All("--define")))
+            foreach (var variable in options.All("-d").Concat(options.All("--define")))
             {
                 shell.Variables.Define(variable);
             }
@@ -131,14 +168,14 @@ public sealed class SqlCommand : ICommand
     private static async Task<int> RunAllAsync(SqlShell shell, Screen screen, IReadOnlyList<(TextReader Text, string? File)> scripts)
     {
         using var stop = new CancellationTokenSource();
-        void Stop(PosixSignalContext signal)
+        void HandleStopSignal(PosixSignalContext signal)
         {
             signal.Cancel = true;
             stop.Cancel();
         }
 
-        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);
-        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, Stop);
+        using var interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, HandleStopSignal);
+        using var terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, HandleStopSignal);
         foreach (var (script, file) in scripts)
         {
             using (script)
@@ -187,7 +224,7 @@ public sealed class SqlCommand : ICommand
             await run();
             return ExitCodes.Success;
         }
-        catch (SqlClientException e) when (e.ErrorCode is 401 or 40100)
+        catch (SqlClientException e) when (e.ErrorCode is HttpUnauthorized or KsqlUnauthorized)
         {
             screen.WriteError(
                 $"{prefix}{server} requires authentication, or does not accept the credentials: "

@@ -22,7 +22,7 @@ internal sealed partial class SqlShell : IDisposable
     private readonly ShellVariables _variables = new();
     private readonly Dictionary<string, string> _properties = [];
 
-    /// <summary>They are shown at their SET. The server repeats them with each later statement.</summary>
+    /// <summary>Warnings already shown by SET, which the server repeats with each later statement.</summary>
     private readonly HashSet<string> _settingWarnings = [];
     private readonly ClientSettings _settings;
     private HttpClient _http;
@@ -67,8 +67,13 @@ internal sealed partial class SqlShell : IDisposable
     internal static HttpClient Open(string server, ClientSettings settings)
     {
         var address = Connection.AddressOf(server);
-        var http = ServiceHttp.Open(
-            Uri.TryCreate(server, UriKind.Absolute, out var whole) && whole.Scheme == address.Scheme ? whole : address, settings);
+        var addressWithLogin = address;
+        if (Uri.TryCreate(server, UriKind.Absolute, out var typedAddress) && typedAddress.Scheme == address.Scheme)
+        {
+            addressWithLogin = typedAddress;
+        }
+
+        var http = ServiceHttp.Open(addressWithLogin, settings);
         http.BaseAddress = address;
         return http;
     }
@@ -86,7 +91,8 @@ internal sealed partial class SqlShell : IDisposable
         {
             var http = Open(server, _settings);
             Dispose();
-            (_http, _client) = (http, new SqlClient(http));
+            _client = new SqlClient(http);
+            _http = http;
         }
         catch (Exception e) when (e is ArgumentException or CommandException)
         {
@@ -101,16 +107,16 @@ internal sealed partial class SqlShell : IDisposable
         await foreach (var (statement, start) in StatementReader.ReadAsync(statements, cancellation))
         {
             // The server sees one statement at a time, and counts lines from its start.
-            var needsPlace = file is not null || start.Line > 1;
+            var needsLocation = file is not null || start.Line > 1;
             try
             {
-                await RunAsync(statement, cancellation);
+                await RunStatementAsync(statement, cancellation);
             }
-            catch (SqlClientException e) when (needsPlace)
+            catch (SqlClientException e) when (needsLocation)
             {
                 throw new SqlClientException(e.ErrorCode, start.Locate(file, e.Message), e.Statement);
             }
-            catch (ShellException e) when (needsPlace)
+            catch (ShellException e) when (needsLocation)
             {
                 throw new ShellException(start.Locate(file, e.Message));
             }
@@ -145,15 +151,15 @@ internal sealed partial class SqlShell : IDisposable
         }
     }
 
-    private async Task RunAsync(string typed, CancellationToken cancellation)
+    private async Task RunStatementAsync(string input, CancellationToken cancellation)
     {
-        _screen.Typed(typed);
-        if (await _commands.TryRunAsync(typed, cancellation))
+        _screen.Typed(input);
+        if (await _commands.TryRunAsync(input, cancellation))
         {
             return;
         }
 
-        var statement = _variables.Substitute(typed);
+        var statement = _variables.Substitute(input);
         if (Query().IsMatch(statement))
         {
             await QueryAsync(statement, cancellation);
@@ -180,7 +186,7 @@ internal sealed partial class SqlShell : IDisposable
         await using var query = await Client.OpenQueryAsync(statement, cancellation);
         var printer = new RowPrinter(_screen, Format, Table, query.Columns, IsPushQuery().IsMatch(statement));
         string? shownWarning = null;
-        void Warn(string? warning)
+        void PrintWarningIfNew(string? warning)
         {
             if (warning != shownWarning)
             {
@@ -193,7 +199,7 @@ internal sealed partial class SqlShell : IDisposable
         if (IsPushQuery().IsMatch(statement))
         {
             // A push query may never end, so its first warning is shown at once.
-            query.Warned += warning => Warn(shownWarning ?? warning);
+            query.Warned += warning => PrintWarningIfNew(shownWarning ?? warning);
         }
 
         try
@@ -219,7 +225,7 @@ internal sealed partial class SqlShell : IDisposable
         {
             // Also print the rows that arrived before an error or Ctrl+C.
             printer.End();
-            Warn(query.Warning);
+            PrintWarningIfNew(query.Warning);
         }
     }
 
@@ -240,7 +246,10 @@ internal sealed partial class SqlShell : IDisposable
         else if (Unset().Match(statement) is { Success: true } unset)
         {
             var property = TextOf(unset.Groups[1]);
-            _ = _properties.Remove(property) ? true : throw new ShellException($"The setting '{property}' was not set in this session.");
+            if (!_properties.Remove(property))
+            {
+                throw new ShellException($"The setting '{property}' was not set in this session.");
+            }
         }
         else if (Define().Match(statement) is { Success: true } define)
         {
@@ -248,9 +257,11 @@ internal sealed partial class SqlShell : IDisposable
         }
         else if (Undefine().Match(statement) is { Success: true } undefine)
         {
-            _ = _variables.Undefine(undefine.Groups[1].Value)
-                ? true
-                : throw new ShellException($"The variable {undefine.Groups[1].Value} is not defined.");
+            var name = undefine.Groups[1].Value;
+            if (!_variables.Undefine(name))
+            {
+                throw new ShellException($"The variable {name} is not defined.");
+            }
         }
         else if (ShowVariables().IsMatch(statement))
         {

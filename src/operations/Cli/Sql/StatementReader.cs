@@ -15,14 +15,18 @@ internal static class StatementReader
         var pending = new StringBuilder();
         var scanner = new SqlScanner();
         var start = default(TextPlace);
-        var number = 0;
+        var lineNumber = 0;
         // A read from a terminal cannot be cancelled, so WaitAsync abandons it.
         while (await text.ReadLineAsync(cancellation).AsTask().WaitAsync(cancellation) is { } line)
         {
-            number++;
+            lineNumber++;
             foreach (var (index, character) in line.Append('\n').Index())
             {
-                start = pending.Length == 0 ? new TextPlace(number, index + 1) : start;
+                if (pending.Length == 0)
+                {
+                    start = new TextPlace(lineNumber, index + 1);
+                }
+
                 pending.Append(character);
                 if (scanner.Read(character))
                 {

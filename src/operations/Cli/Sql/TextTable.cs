@@ -11,6 +11,9 @@ internal sealed class TextTable
     private const string Cut = "...";
     private const int Narrowest = 5;
 
+    /// <summary>The margins on the left and on the right of the table, together.</summary>
+    private const int MarginsWidth = 2;
+
     private readonly IReadOnlyList<string> _headers;
     private readonly IReadOnlyList<bool> _areNumbers;
     private readonly int[] _widths;
@@ -32,18 +35,15 @@ internal sealed class TextTable
         _headers = headers;
         _areNumbers = areNumbers;
         _wraps = settings.Wraps;
-        _widths =
-        [
-            .. headers.Select((header, column) =>
-                Math.Max(WidthOf(SafeText.Line(header)), sample.Select(row => WidthOf(SafeText.Line(row[column]))).DefaultIfEmpty().Max()))
-        ];
+        _widths = [.. headers.Select((header, column) => MeasureColumn(header, sample, column))];
         if (settings.ColumnWidth > 0)
         {
             Array.Fill(_widths, settings.ColumnWidth);
         }
         else if (width < int.MaxValue)
         {
-            Fit(width - (Separator.Length * (headers.Count - 1)) - 2, fills);
+            var separatorsWidth = Separator.Length * (headers.Count - 1);
+            Fit(width - separatorsWidth - MarginsWidth, fills);
         }
     }
 
@@ -54,6 +54,9 @@ internal sealed class TextTable
 
     /// <summary>How many columns of a terminal a text takes.</summary>
     private static int WidthOf(string text) => new FormattedString(text).GetUnicodeWidth();
+
+    private static int MeasureColumn(string header, IReadOnlyList<IReadOnlyList<string>> sample, int column) =>
+        sample.Select(row => row[column]).Prepend(header).Max(value => WidthOf(SafeText.Line(value)));
 
     private string Row(IReadOnlyList<string> values, bool isHead)
     {
@@ -72,8 +75,23 @@ internal sealed class TextTable
                 }
 
                 var blanks = new string(' ', Math.Max(0, _widths[column] - WidthOf(part)));
-                text.Append(column == 0 ? "" : Separator)
-                    .Append(_areNumbers[column] ? blanks + part : column == cells.Length - 1 ? part : part + blanks);
+                if (column > 0)
+                {
+                    text.Append(Separator);
+                }
+
+                if (_areNumbers[column])
+                {
+                    text.Append(blanks).Append(part);
+                }
+                else if (column == cells.Length - 1)
+                {
+                    text.Append(part);
+                }
+                else
+                {
+                    text.Append(part).Append(blanks);
+                }
             }
         }
 
@@ -90,20 +108,20 @@ internal sealed class TextTable
 
         var parts = new List<string>();
         var start = 0;
-        var taken = 0;
-        for (var at = 0; at < text.Length;)
+        var partWidth = 0;
+        for (var position = 0; position < text.Length;)
         {
-            var length = StringInfo.GetNextTextElementLength(text, at);
-            var wide = WidthOf(text.Substring(at, length));
-            if (taken + wide > width && at > start)
+            var length = StringInfo.GetNextTextElementLength(text, position);
+            var characterWidth = WidthOf(text.Substring(position, length));
+            if (partWidth + characterWidth > width && position > start)
             {
-                parts.Add(text[start..at]);
-                start = at;
-                taken = 0;
+                parts.Add(text[start..position]);
+                start = position;
+                partWidth = 0;
             }
 
-            taken += wide;
-            at += length;
+            partWidth += characterWidth;
+            position += length;
         }
 
         parts.Add(text[start..]);
@@ -116,16 +134,25 @@ internal sealed class TextTable
         while (_widths.Sum() > capacity && _widths.Max() > Narrowest)
         {
             var widest = _widths.Max();
-            var columns = _widths.Count(width => width == widest);
-            var next = _widths.Where(width => width < widest).Append(Narrowest).Max();
-            var each = Math.Min(widest - next, (_widths.Sum() - capacity + columns - 1) / columns);
+            var widestCount = _widths.Count(width => width == widest);
+            var secondWidest = _widths.Where(width => width < widest).Append(Narrowest).Max();
+            var excessPerColumn = (_widths.Sum() - capacity + widestCount - 1) / widestCount;
+            var reduction = Math.Max(Math.Min(widest - secondWidest, excessPerColumn), 1);
             for (var i = 0; i < _widths.Length; i++)
             {
-                _widths[i] -= _widths[i] == widest ? Math.Max(each, 1) : 0;
+                if (_widths[i] == widest)
+                {
+                    _widths[i] -= reduction;
+                }
             }
         }
 
-        for (var i = 0; fills && capacity > _widths.Sum(); i = (i + 1) % _widths.Length)
+        if (!fills)
+        {
+            return;
+        }
+
+        for (var i = 0; capacity > _widths.Sum(); i = (i + 1) % _widths.Length)
         {
             _widths[i]++;
         }

@@ -14,9 +14,10 @@ internal readonly record struct ByteCount(long Value)
     {
         var amount = (double)Value;
         var unit = 0;
-        for (; Math.Abs(amount) >= 1024 && unit < Units.Length - 1; unit++)
+        while (Math.Abs(amount) >= 1024 && unit < Units.Length - 1)
         {
             amount /= 1024;
+            unit++;
         }
 
         return string.Create(CultureInfo.InvariantCulture, $"{amount:0.#} {Units[unit]}");
@@ -35,10 +36,12 @@ internal static class Cell
     {
         null or "" => None,
         string text => SafeText.Line(text),
-        bool yes => yes ? "yes" : "no",
+        true => "yes",
+        false => "no",
         DateTimeOffset time => time.ToUniversalTime().ToString("yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture),
-        IFormattable number when IsNumber(number) => number.ToString(number is double ? "0.##" : null, CultureInfo.InvariantCulture),
-        IEnumerable values => string.Join(',', values.Cast<object?>().Select(Text)) is { Length: > 0 } list ? list : None,
+        double number => number.ToString("0.##", CultureInfo.InvariantCulture),
+        IFormattable number when IsNumber(number) => number.ToString(null, CultureInfo.InvariantCulture),
+        IEnumerable values => FormatList(values),
         _ => SafeText.Line(value.ToString() ?? ""),
     };
 
@@ -52,8 +55,8 @@ internal static class Cell
             case string text:
                 json.WriteStringValue(text);
                 break;
-            case bool yes:
-                json.WriteBooleanValue(yes);
+            case bool flag:
+                json.WriteBooleanValue(flag);
                 break;
             case short or int or long:
                 json.WriteNumberValue(Convert.ToInt64(value, CultureInfo.InvariantCulture));
@@ -93,10 +96,17 @@ internal static class Cell
         {
             if (name[i] != ' ')
             {
-                property.Append(i > 0 && name[i - 1] == ' ' ? char.ToUpperInvariant(name[i]) : name[i]);
+                var followsSpace = i > 0 && name[i - 1] == ' ';
+                property.Append(followsSpace ? char.ToUpperInvariant(name[i]) : name[i]);
             }
         }
 
         return property.ToString();
+    }
+
+    private static string FormatList(IEnumerable values)
+    {
+        var list = string.Join(',', values.Cast<object?>().Select(Text));
+        return list.Length > 0 ? list : None;
     }
 }

@@ -102,9 +102,17 @@ internal sealed class Output(TextWriter writer, bool isJson)
         Line();
     }
 
-    private Utf8JsonWriter Json() => _json ??= new Utf8JsonWriter(_buffer = new ArrayBufferWriter<byte>(), JsonOptions);
+    private Utf8JsonWriter Json()
+    {
+        if (_json is null)
+        {
+            _buffer = new ArrayBufferWriter<byte>();
+            _json = new Utf8JsonWriter(_buffer, JsonOptions);
+        }
 
-    /// <summary>Ends an object.</summary>
+        return _json;
+    }
+
     private void Line()
     {
         _json!.Flush();

@@ -24,9 +24,9 @@ internal sealed class Table<T>(IEnumerable<T> rows, params IReadOnlyList<Column<
 
     public void Write(TextWriter text)
     {
-        var heads = columns.Select(column => column.Name.ToUpperInvariant()).ToArray();
+        var headers = columns.Select(column => column.Name.ToUpperInvariant()).ToArray();
         var areNumbers = new bool[columns.Count];
-        var lines = new List<string[]> { heads };
+        var lines = new List<string[]> { headers };
         foreach (var row in rows)
         {
             var line = new string[columns.Count];
@@ -49,20 +49,12 @@ internal sealed class Table<T>(IEnumerable<T> rows, params IReadOnlyList<Column<
             }
         }
 
-        var written = new StringBuilder();
+        var builder = new StringBuilder();
         foreach (var line in lines)
         {
-            written.Clear();
-            for (var i = 0; i < line.Length; i++)
-            {
-                var blanks = widths[i] - TextWidth.Of(line[i]);
-                written.Append(i == 0 ? "" : Gap)
-                    .Append(' ', areNumbers[i] ? blanks : 0)
-                    .Append(line[i])
-                    .Append(' ', areNumbers[i] || i == line.Length - 1 ? 0 : blanks);
-            }
-
-            text.WriteLine(written);
+            builder.Clear();
+            AppendAlignedCells(builder, line, widths, areNumbers);
+            text.WriteLine(builder);
         }
     }
 
@@ -88,6 +80,32 @@ internal sealed class Table<T>(IEnumerable<T> rows, params IReadOnlyList<Column<
         }
     }
 
+    /// <summary>Aligns numbers on the right and other values on the left, without trailing spaces.</summary>
+    private static void AppendAlignedCells(StringBuilder line, string[] cells, int[] widths, bool[] areNumbers)
+    {
+        for (var i = 0; i < cells.Length; i++)
+        {
+            if (i > 0)
+            {
+                line.Append(Gap);
+            }
+
+            var padding = widths[i] - TextWidth.Of(cells[i]);
+            if (areNumbers[i])
+            {
+                line.Append(' ', padding).Append(cells[i]);
+            }
+            else if (i == cells.Length - 1)
+            {
+                line.Append(cells[i]);
+            }
+            else
+            {
+                line.Append(cells[i]).Append(' ', padding);
+            }
+        }
+    }
+
     private void WriteRow(Utf8JsonWriter json, T row)
     {
         json.WriteStartObject();
@@ -110,13 +128,19 @@ internal static class TextWidth
         foreach (var character in text)
         {
             // East Asian characters take two columns. So do most characters outside the BMP, which already count as two chars.
-            width += character is >= '\u1100' and (
-                <= '\u115F' or (>= '\u2E80' and <= '\uA4CF') or (>= '\uAC00' and <= '\uD7A3') or (>= '\uF900' and <= '\uFAFF')
-                    or (>= '\uFF00' and <= '\uFF60'))
-                ? 1
-                : 0;
+            if (IsEastAsianWide(character))
+            {
+                width++;
+            }
         }
 
         return width;
     }
+
+    private static bool IsEastAsianWide(char character) => character
+        is (>= '\u1100' and <= '\u115F') // Hangul Jamo
+        or (>= '\u2E80' and <= '\uA4CF') // CJK radicals to Yi
+        or (>= '\uAC00' and <= '\uD7A3') // Hangul syllables
+        or (>= '\uF900' and <= '\uFAFF') // CJK compatibility ideographs
+        or (>= '\uFF00' and <= '\uFF60'); // Fullwidth forms
 }

@@ -29,21 +29,24 @@ internal static class TopicChanges
         return new ClusterCommand("create", "create topics", async session =>
         {
             var configs = Options.Assignments(session.Get(settings)!);
-            var created = await session.Admin.CreateTopicsAsync(
-                session.Get(names)
-                    .Distinct()
-                    .Select(name => new NewTopic(name, session.Get(partitions), session.Get(replicas)) { Configs = configs }),
-                session.Get(dryRun)).ConfigureAwait(false);
+            var newTopics = session.Get(names)
+                .Distinct()
+                .Select(name => new NewTopic(name, session.Get(partitions), session.Get(replicas)) { Configs = configs });
+            var created = await session.Admin.CreateTopicsAsync(newTopics, session.Get(dryRun)).ConfigureAwait(false);
+            var verb = session.Get(dryRun) ? "Could create" : "Created";
             foreach (var (name, topic) in created.Values)
             {
+                var message = $"{verb} the topic '{name}'";
+                if (topic.Partitions > 0)
+                {
+                    message += $" with {Count(topic.Partitions, "partition")} on {Count(topic.ReplicationFactor, "broker")}";
+                }
+
                 session.Output.Done(
-                    $"{(session.Get(dryRun) ? "Could create" : "Created")} the topic '{name}'"
-                        + $"{(topic.Partitions > 0
-                            ? $" with {Count(topic.Partitions, "partition")} on {Count(topic.ReplicationFactor, "broker")}"
-                            : "")}.",
+                    $"{message}.",
                     ("topic", name),
-                    ("partitions", topic.Partitions > 0 ? topic.Partitions : null),
-                    ("replicas", topic.ReplicationFactor > 0 ? topic.ReplicationFactor : null));
+                    ("partitions", NullIfUnknown(topic.Partitions)),
+                    ("replicas", NullIfUnknown(topic.ReplicationFactor)));
             }
 
             ThrowBut(created, session.Get(ifMissing) ? ErrorCode.TopicAlreadyExists : null);
@@ -84,15 +87,14 @@ internal static class TopicChanges
                 await ConfigCommands.AlterAsync(session, ConfigResource.Topic(topic), changes, yes).ConfigureAwait(false);
             }
 
+            var changed = changes.Select(change => change.Name).ToList();
             if (session.Get(partitions) is { } total)
             {
                 await session.Admin.CreatePartitionsAsync(topic, total).ConfigureAwait(false);
+                changed.Add("partitions");
             }
 
-            session.Output.Done(
-                $"Changed the topic '{topic}'.",
-                ("topic", topic),
-                ("changed", changes.Select(change => change.Name).Concat(session.Get(partitions) is null ? [] : ["partitions"])));
+            session.Output.Done($"Changed the topic '{topic}'.", ("topic", topic), ("changed", changed));
         }) { name, partitions, settings, resets, yes };
     }
 
@@ -107,16 +109,17 @@ internal static class TopicChanges
         var yes = Options.Yes();
         return new ClusterCommand("empty", "delete all records of topics, or older ones; the topics keep their settings", async session =>
         {
-            var found = await FindAsync(session, session.Get(names)).ConfigureAwait(false);
-            found.ThrowIfFailed();
-            var ends = await PlacesAsync(session, [.. found.Values.Values.SelectMany(PartitionsOf)], session.Get(before)).ConfigureAwait(false);
-            session.Confirm(yes, $"This deletes {await LossAsync(session, found.Values.Values, ends).ConfigureAwait(false)}.");
-            var deleted = await session.Admin.DeleteRecordsAsync(ends).ConfigureAwait(false);
+            var topics = await FindAsync(session, session.Get(names)).ConfigureAwait(false);
+            topics.ThrowIfFailed();
+            var newStartOffsets = await PlacesAsync(session, [.. topics.Values.Values.SelectMany(PartitionsOf)], session.Get(before)).ConfigureAwait(false);
+            var loss = await LossAsync(session, topics.Values.Values, newStartOffsets).ConfigureAwait(false);
+            session.Confirm(yes, $"This deletes {loss}.");
+            var deleted = await session.Admin.DeleteRecordsAsync(newStartOffsets).ConfigureAwait(false);
             deleted.ThrowIfFailed();
-            foreach (var name in found.Succeeded)
+            foreach (var name in topics.Succeeded)
             {
-                session.Output.Done(
-                    session.Has(before) ? $"Deleted the older records of the topic '{name}'." : $"Emptied the topic '{name}'.", ("topic", name));
+                var action = session.Has(before) ? "Deleted the older records of" : "Emptied";
+                session.Output.Done($"{action} the topic '{name}'.", ("topic", name));
             }
         }) { names, before, yes };
     }
@@ -124,30 +127,31 @@ internal static class TopicChanges
     public static ClusterCommand Delete()
     {
         var names = Options.Topics();
-        var ifThere = new Option<bool>("--if-exists") { Description = "do not fail where a topic does not exist" };
+        var ifExists = new Option<bool>("--if-exists") { Description = "do not fail where a topic does not exist" };
         var yes = Options.Yes();
         return new ClusterCommand("delete", "delete topics and their records", async session =>
         {
-            var found = await FindAsync(session, session.Get(names)).ConfigureAwait(false);
-            ThrowBut(found, session.Get(ifThere) ? ErrorCode.UnknownTopicOrPartition : null);
-            if (found.Succeeded.Count == 0)
+            var topics = await FindAsync(session, session.Get(names)).ConfigureAwait(false);
+            ThrowBut(topics, session.Get(ifExists) ? ErrorCode.UnknownTopicOrPartition : null);
+            if (topics.Succeeded.Count == 0)
             {
                 return;
             }
 
-            session.Confirm(
-                yes,
-                $"This deletes {string.Join(", ", found.Succeeded.Select(name => $"'{name}'"))} with "
-                    + $"{await LossAsync(session, found.Values.Values).ConfigureAwait(false)}.");
-            var deleted = await session.Admin.DeleteTopicsAsync(found.Succeeded).ConfigureAwait(false);
+            var quotedNames = string.Join(", ", topics.Succeeded.Select(name => $"'{name}'"));
+            var loss = await LossAsync(session, topics.Values.Values).ConfigureAwait(false);
+            session.Confirm(yes, $"This deletes {quotedNames} with {loss}.");
+            var deleted = await session.Admin.DeleteTopicsAsync(topics.Succeeded).ConfigureAwait(false);
             foreach (var name in deleted.Succeeded)
             {
                 session.Output.Done($"Deleted the topic '{name}'.", ("topic", name));
             }
 
             deleted.ThrowIfFailed();
-        }) { names, ifThere, yes };
+        }) { names, ifExists, yes };
     }
+
+    private static int? NullIfUnknown(int count) => count > 0 ? count : null;
 
     /// <summary>The new start offset of each partition; null to delete all its records.</summary>
     private static async Task<Dictionary<TopicPartition, long?>> PlacesAsync(Session session, List<TopicPartition> partitions, string? before)
@@ -157,14 +161,12 @@ internal static class TopicChanges
             return partitions.ToDictionary(partition => partition, _ => (long?)null);
         }
 
-        var starts = (await session.Admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => OffsetSpec.Earliest))
-            .ConfigureAwait(false)).Values;
-        var ends = (await session.Admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => OffsetSpec.Latest))
-            .ConfigureAwait(false)).Values;
-        long Clamp(TopicPartition partition, long offset) => Math.Clamp(offset, starts[partition].Offset ?? 0, ends[partition].Offset ?? 0);
+        var starts = await ListOffsetsAsync(session, partitions, OffsetSpec.Earliest).ConfigureAwait(false);
+        var ends = await ListOffsetsAsync(session, partitions, OffsetSpec.Latest).ConfigureAwait(false);
+        long ClampToLog(TopicPartition partition, long offset) => Math.Clamp(offset, starts[partition].Offset ?? 0, ends[partition].Offset ?? 0);
         if (long.TryParse(before, NumberStyles.None, CultureInfo.InvariantCulture, out var offset))
         {
-            return partitions.ToDictionary(partition => partition, partition => (long?)Clamp(partition, offset));
+            return partitions.ToDictionary(partition => partition, partition => (long?)ClampToLog(partition, offset));
         }
 
         if (!TimeText.TryParse(before, DateTimeOffset.UtcNow, out var time))
@@ -174,9 +176,8 @@ internal static class TopicChanges
         }
 
         // If no record has this time or a later one, all are older, so use the end offset.
-        var found = (await session.Admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => OffsetSpec.At(time)))
-            .ConfigureAwait(false)).Values;
-        return partitions.ToDictionary(partition => partition, partition => (long?)(found[partition].Offset ?? ends[partition].Offset));
+        var offsetsAtTime = await ListOffsetsAsync(session, partitions, OffsetSpec.At(time)).ConfigureAwait(false);
+        return partitions.ToDictionary(partition => partition, partition => (long?)(offsetsAtTime[partition].Offset ?? ends[partition].Offset));
     }
 
     private static Task<Results<string, TopicDescription>> FindAsync(Session session, string[] names) =>
@@ -187,19 +188,27 @@ internal static class TopicChanges
     private static async Task<string> LossAsync(
         Session session, IEnumerable<TopicDescription> topics, IReadOnlyDictionary<TopicPartition, long?>? before = null)
     {
-        var all = topics.ToList();
+        var topicList = topics.ToList();
         // Skip partitions without a leader, because the request would wait for them.
-        var partitions = all
+        var partitions = topicList
             .SelectMany(topic =>
                 topic.Partitions.Where(partition => partition.Leader is not null)
                     .Select(partition => new TopicPartition(topic.Name, partition.Partition)))
             .ToList();
-        async Task<long> SumAsync(OffsetSpec spec) =>
-            (await session.Admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => spec)).ConfigureAwait(false)).Values
-                .Sum(found => (spec == OffsetSpec.Latest ? before?.GetValueOrDefault(found.Key) : null) ?? found.Value.Offset ?? 0);
-        return $"{Count(await SumAsync(OffsetSpec.Latest).ConfigureAwait(false)
-            - await SumAsync(OffsetSpec.Earliest).ConfigureAwait(false), "record")} in "
-            + $"{Count(all.Sum(topic => topic.Partitions.Count), "partition")}";
+        var ends = await ListOffsetsAsync(session, partitions, OffsetSpec.Latest).ConfigureAwait(false);
+        var sumOfNewStarts = ends.Sum(end => before?.GetValueOrDefault(end.Key) ?? end.Value.Offset ?? 0);
+        var starts = await ListOffsetsAsync(session, partitions, OffsetSpec.Earliest).ConfigureAwait(false);
+        var recordCount = sumOfNewStarts - starts.Sum(start => start.Value.Offset ?? 0);
+        var partitionCount = topicList.Sum(topic => topic.Partitions.Count);
+        return $"{Count(recordCount, "record")} in {Count(partitionCount, "partition")}";
+    }
+
+    private static async Task<IReadOnlyDictionary<TopicPartition, FoundOffset>> ListOffsetsAsync(
+        Session session, List<TopicPartition> partitions, OffsetSpec spec)
+    {
+        var request = partitions.ToDictionary(partition => partition, _ => spec);
+        var offsets = await session.Admin.ListOffsetsAsync(request).ConfigureAwait(false);
+        return offsets.Values;
     }
 
     private static IEnumerable<TopicPartition> PartitionsOf(TopicDescription topic) =>

@@ -36,7 +36,8 @@ internal static class TopicCommands
             var listed = await session.Admin.ListTopicsAsync(session.Get(internals)).ConfigureAwait(false);
             var names = listed.Select(topic => topic.Name).Where(Matcher(session.Get(pattern))).ToList();
             var described = await session.Admin.DescribeTopicsAsync(names).ConfigureAwait(false);
-            var reader = session.Get(bySize) || session.Get(unhealthy) ? session.Health : session.Health.WithTimeout(ListTimeout);
+            var needsAllBrokers = session.Get(bySize) || session.Get(unhealthy);
+            var reader = needsAllBrokers ? session.Health : session.Health.WithTimeout(ListTimeout);
             var health = new ClusterHealth(await reader.ReadAsync(described.Values.Values).ConfigureAwait(false));
             var sizes = health.Facts.PartitionSizes().GroupBy(size => size.Key.Topic, size => size.Value)
                 .ToDictionary(topic => topic.Key, topic => topic.Sum());
@@ -46,8 +47,6 @@ internal static class TopicCommands
                 .Where(topic => !session.Get(unhealthy) || !health.OfTopic(topic.Name).IsHealthy)
                 .OrderByDescending(topic => session.Get(bySize) ? sizes.GetValueOrDefault(topic.Name) : 0)
                 .ToList();
-            var none = session.Get(unhealthy) ? "All partitions have a leader and all their replicas."
-                : listed.Count > 0 ? "No topic matches." : "There are no topics. Try: milena topic create NAME";
             List<Column<TopicDescription>> columns =
             [
                 new("topic", topic => topic.Name),
@@ -61,8 +60,21 @@ internal static class TopicCommands
                 columns.Add(new("size", topic => sizes.GetValueOrDefault(topic.Name) is { } bytes ? new ByteCount(bytes) : null));
             }
 
-            session.Output.Rows(topics, await session.DescribeEmptyAsync(AclResourceType.Topic, listed.Count, none).ConfigureAwait(false), columns);
+            var emptyMessage = await session
+                .DescribeEmptyAsync(AclResourceType.Topic, listed.Count, GetEmptyMessage(session.Get(unhealthy), listed.Count))
+                .ConfigureAwait(false);
+            session.Output.Rows(topics, emptyMessage, columns);
         }, "The size is that of one replica of each partition.") { pattern, internals, unhealthy, bySize };
+    }
+
+    private static string GetEmptyMessage(bool onlyUnhealthy, int topicCount)
+    {
+        if (onlyUnhealthy)
+        {
+            return "All partitions have a leader and all their replicas.";
+        }
+
+        return topicCount > 0 ? "No topic matches." : "There are no topics. Try: milena topic create NAME";
     }
 
     private static ClusterCommand Describe()
@@ -76,26 +88,29 @@ internal static class TopicCommands
             foreach (var name in session.Get(names))
             {
                 var topic = described[name];
-                var first = OffsetsAsync(session.Admin, reachable[name], OffsetSpec.Earliest);
-                var last = OffsetsAsync(session.Admin, reachable[name], OffsetSpec.Latest);
+                var startsRequest = OffsetsAsync(session.Admin, reachable[name], OffsetSpec.Earliest);
+                var endsRequest = OffsetsAsync(session.Admin, reachable[name], OffsetSpec.Latest);
                 var settings = await session.Admin.DescribeConfigsAsync(ConfigResource.Topic(name)).ConfigureAwait(false);
-                var firsts = await first.ConfigureAwait(false);
-                var ends = await last.ConfigureAwait(false);
-                long? First(PartitionDescription partition) => firsts.GetValueOrDefault(new TopicPartition(name, partition.Partition))?.Offset;
-                long? End(PartitionDescription partition) => ends.GetValueOrDefault(new TopicPartition(name, partition.Partition))?.Offset;
+                var starts = await startsRequest.ConfigureAwait(false);
+                var ends = await endsRequest.ConfigureAwait(false);
+                long? GetStartOffset(PartitionDescription partition) => starts.GetValueOrDefault(new TopicPartition(name, partition.Partition))?.Offset;
+                long? GetEndOffset(PartitionDescription partition) => ends.GetValueOrDefault(new TopicPartition(name, partition.Partition))?.Offset;
+
+                // A partition whose offsets are unknown counts as empty.
+                var offsetCount = topic.Partitions.Sum(partition => (GetEndOffset(partition) - GetStartOffset(partition)) ?? 0);
                 session.Output.Details(
                     ("topic", name),
                     ("id", topic.Id.ToString()),
                     ("health", HealthText.OfTopic(health.OfTopic(name))),
-                    ("offsets", topic.Partitions.Sum(partition => End(partition) - First(partition) ?? 0)),
+                    ("offsets", offsetCount),
                     ("partitions", new Table<PartitionDescription>(
                         topic.Partitions,
                         new("partition", partition => partition.Partition),
                         new("leader", partition => partition.Leader),
                         new("replicas", partition => partition.Replicas),
                         new("in sync", partition => partition.InSyncReplicas),
-                        new("first offset", partition => First(partition)),
-                        new("end offset", partition => End(partition)))),
+                        new("first offset", partition => GetStartOffset(partition)),
+                        new("end offset", partition => GetEndOffset(partition)))),
                     ("settings", new Table<ConfigEntry>(
                         settings.Values.Where(setting => setting.Source == ConfigSource.Topic)
                             .OrderBy(setting => setting.Name, StringComparer.Ordinal),
@@ -112,5 +127,5 @@ internal static class TopicCommands
     /// <remarks>Uses no regular expression, because loading the engine takes longer than the command itself.</remarks>
     /// <param name="pattern">Where <c>*</c> stands for any characters; null for all names.</param>
     internal static Func<string, bool> Matcher(string? pattern) =>
-        pattern is null ? _ => true : name => FileSystemName.MatchesSimpleExpression(pattern, name, ignoreCase: false);
+        name => pattern is null || FileSystemName.MatchesSimpleExpression(pattern, name, ignoreCase: false);
 }

@@ -21,23 +21,23 @@ internal static class TransactionCommands
             DefaultValueFactory = _ => []
         };
         states.UsuallyOneOf("Empty", "Ongoing", "PrepareCommit", "PrepareAbort", "CompleteCommit", "CompleteAbort", "PrepareEpochFence");
-        var longer = new Option<string?>("--longer-than")
+        var longerThan = new Option<string?>("--longer-than")
         {
             HelpName = "TIME",
             Description = "only transactions that have been open for longer, such as 30s, 15m or 2h"
         };
         return new ClusterCommand("list", "list transactional producers", async session =>
         {
-            TimeSpan? open = session.Get(longer) is { } text ? DateTimeOffset.UtcNow - Before(text) : null;
-            var found = await session.Admin.ListTransactionsAsync(session.Get(states), open).ConfigureAwait(false);
+            TimeSpan? minDuration = session.Get(longerThan) is { } text ? DateTimeOffset.UtcNow - Before(text) : null;
+            var transactions = await session.Admin.ListTransactionsAsync(session.Get(states), minDuration).ConfigureAwait(false);
             session.Output.Rows(
-                found,
-                await session.DescribeEmptyAsync(AclResourceType.TransactionalId, found.Count, "There are no such transactional producers.")
+                transactions,
+                await session.DescribeEmptyAsync(AclResourceType.TransactionalId, transactions.Count, "There are no such transactional producers.")
                     .ConfigureAwait(false),
                 new("transactional id", transaction => transaction.TransactionalId),
                 new("producer", transaction => transaction.ProducerId),
                 new("state", transaction => transaction.State));
-        }) { states, longer };
+        }) { states, longerThan };
     }
 
     private static ClusterCommand Describe()
@@ -45,8 +45,8 @@ internal static class TransactionCommands
         var names = Names();
         return new ClusterCommand("describe", "show the newest transaction of producers", async session =>
         {
-            var found = await session.Admin.DescribeTransactionsAsync(session.Get(names).Distinct()).ConfigureAwait(false);
-            foreach (var transaction in found.Values.Values)
+            var transactions = await session.Admin.DescribeTransactionsAsync(session.Get(names).Distinct()).ConfigureAwait(false);
+            foreach (var transaction in transactions.Values.Values)
             {
                 session.Output.Details(
                     ("transactional id", transaction.TransactionalId),
@@ -58,7 +58,7 @@ internal static class TransactionCommands
                     ("partitions", transaction.Partitions.Select(partition => $"{partition.Topic}:{partition.Partition}")));
             }
 
-            found.ThrowIfFailed();
+            transactions.ThrowIfFailed();
         }) { names };
     }
 
@@ -67,20 +67,20 @@ internal static class TransactionCommands
         var partitions = Partitions();
         return new ClusterCommand("producers", "list the producers that partitions remember", async session =>
         {
-            var wanted = await PartitionText.FindAsync(session.Admin, session.Get(partitions)).ConfigureAwait(false);
-            var found = await session.Admin.DescribeProducersAsync(wanted.Keys).ConfigureAwait(false);
+            var selectedPartitions = await PartitionText.FindAsync(session.Admin, session.Get(partitions)).ConfigureAwait(false);
+            var producers = await session.Admin.DescribeProducersAsync(selectedPartitions.Keys).ConfigureAwait(false);
             Write(
                 session,
-                [.. found.Values.SelectMany(pair => pair.Value.Select(producer => new HangingTransaction(pair.Key, producer)))],
+                [.. producers.Values.SelectMany(pair => pair.Value.Select(producer => new HangingTransaction(pair.Key, producer)))],
                 "These partitions remember no producers.");
-            found.ThrowIfFailed();
+            producers.ThrowIfFailed();
         }, "Those are idempotent producers, and remembered for a day after their last record.") { partitions };
     }
 
     private static ClusterCommand Hanging()
     {
         var partitions = new Argument<string[]>("TOPIC[:N,...]") { Arity = ArgumentArity.ZeroOrMore }.Completing(ClusterNames.Topics);
-        var older = new Option<string>("--older-than")
+        var olderThan = new Option<string>("--older-than")
         {
             HelpName = "TIME",
             Description = "only transactions with no record for so long  (default: 15m)",
@@ -88,19 +88,24 @@ internal static class TransactionCommands
         };
         return new ClusterCommand("hanging", "find transactions that nothing will end", async session =>
         {
-            var wanted = session.Get(partitions) is { Length: > 0 } some
-                ? some
-                : [.. (await session.Admin.ListTopicsAsync(includeInternal: true).ConfigureAwait(false)).Select(topic => topic.Name)];
+            var selection = session.Get(partitions);
+            if (selection is null or [])
+            {
+                var topics = await session.Admin.ListTopicsAsync(includeInternal: true).ConfigureAwait(false);
+                selection = [.. topics.Select(topic => topic.Name)];
+            }
+
+            var descriptions = await PartitionText.FindAsync(session.Admin, selection).ConfigureAwait(false);
             // Skip partitions without a leader: they cannot be queried, and their consumers are blocked anyway.
-            var found = (await PartitionText.FindAsync(session.Admin, wanted).ConfigureAwait(false))
-                .Where(pair => pair.Value.Leader is not null)
-                .Select(pair => pair.Key);
-            var hanging = await session.Admin.FindHangingTransactionsAsync(found, Before(session.Get(older)!)).ConfigureAwait(false);
-            Write(session, hanging,
-                await session.DescribeEmptyAsync(AclResourceType.Topic, wanted.Length, "No transaction hangs.").ConfigureAwait(false));
+            var onlinePartitions = descriptions.Where(pair => pair.Value.Leader is not null).Select(pair => pair.Key);
+            var idleSince = Before(session.Get(olderThan)!);
+            var hanging = await session.Admin.FindHangingTransactionsAsync(onlinePartitions, idleSince).ConfigureAwait(false);
+            var emptyMessage = await session.DescribeEmptyAsync(AclResourceType.Topic, selection.Length, "No transaction hangs.")
+                .ConfigureAwait(false);
+            Write(session, hanging, emptyMessage);
             return hanging.Count == 0 ? ExitCodes.Success : ExitCodes.Failure;
         }, "Consumers that read only what is committed wait behind them. 'milena transaction abort' ends one. Ends with 1 if there are any.")
-        { partitions, older };
+        { partitions, olderThan };
     }
 
     private static ClusterCommand End()
@@ -131,26 +136,27 @@ internal static class TransactionCommands
         var yes = Options.Yes();
         return new ClusterCommand("abort", "abort a transaction that hangs in a partition", async session =>
         {
-            if ((await PartitionText.FindAsync(session.Admin, [session.Get(partition)]).ConfigureAwait(false)).Keys.ToList() is not [var one])
+            var descriptions = await PartitionText.FindAsync(session.Admin, [session.Get(partition)]).ConfigureAwait(false);
+            if (descriptions.Keys.ToList() is not [var target])
             {
                 throw new CommandException($"One partition is expected, such as {session.Get(partition)}:0.");
             }
 
-            var found = (await session.Admin.DescribeProducersAsync([one])
-                .ConfigureAwait(false))[one].FirstOrDefault(state => state.ProducerId == session.Get(producer));
-            if (found?.TransactionStart is not { } start)
+            var producers = await session.Admin.DescribeProducersAsync([target]).ConfigureAwait(false);
+            var producerState = producers[target].FirstOrDefault(state => state.ProducerId == session.Get(producer));
+            if (producerState?.TransactionStart is not { } start)
             {
                 throw new CommandException(
-                    $"Producer {session.Get(producer)} has no open transaction in {one.Topic}:{one.Partition}.", ExitCodes.Failure);
+                    $"Producer {session.Get(producer)} has no open transaction in {target.Topic}:{target.Partition}.", ExitCodes.Failure);
             }
 
-            session.Confirm(yes, $"This aborts what producer {found.ProducerId} has written to {one.Topic}:{one.Partition} since offset {start}.");
-            await session.Admin.AbortTransactionAsync(one, found).ConfigureAwait(false);
+            session.Confirm(yes, $"This aborts what producer {producerState.ProducerId} has written to {target.Topic}:{target.Partition} since offset {start}.");
+            await session.Admin.AbortTransactionAsync(target, producerState).ConfigureAwait(false);
             session.Output.Done(
-                $"Aborted the transaction in {one.Topic}:{one.Partition}.",
-                ("topic", one.Topic),
-                ("partition", one.Partition),
-                ("producer", found.ProducerId));
+                $"Aborted the transaction in {target.Topic}:{target.Partition}.",
+                ("topic", target.Topic),
+                ("partition", target.Partition),
+                ("producer", producerState.ProducerId));
         }, "For a producer that still runs, use 'milena transaction end'.") { partition, producer, yes };
     }
 
@@ -166,11 +172,14 @@ internal static class TransactionCommands
         new("open since offset", transaction => transaction.Producer.TransactionStart));
 
     private static Argument<string[]> Names() =>
-        new Argument<string[]>("TRANSACTIONAL-ID") { Arity = ArgumentArity.OneOrMore }.Completing(context => ClusterNames.Ask(
-            context,
-            async (session, cancellation) =>
-                (await session.Admin.ListTransactionsAsync(cancellation: cancellation).ConfigureAwait(false))
-                    .Select(transaction => transaction.TransactionalId)));
+        new Argument<string[]>("TRANSACTIONAL-ID") { Arity = ArgumentArity.OneOrMore }
+            .Completing(context => ClusterNames.Ask(context, ListTransactionalIdsAsync));
+
+    private static async Task<IEnumerable<string>> ListTransactionalIdsAsync(Session session, CancellationToken cancellation)
+    {
+        var transactions = await session.Admin.ListTransactionsAsync(cancellation: cancellation).ConfigureAwait(false);
+        return transactions.Select(transaction => transaction.TransactionalId);
+    }
 
     private static Argument<string[]> Partitions() =>
         new Argument<string[]>("TOPIC[:N,...]") { Arity = ArgumentArity.OneOrMore }.Completing(ClusterNames.Topics);

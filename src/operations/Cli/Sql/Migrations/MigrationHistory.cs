@@ -53,21 +53,42 @@ internal sealed class MigrationHistory(SqlClient sql, MigrationProject project)
         (await sql.ListTablesAsync()).Any(table => table.Name.Equals(project.Table, StringComparison.OrdinalIgnoreCase));
 
     /// <returns>What the server knows of a version; null if it never ran.</returns>
-    public async Task<MigrationRun?> FindAsync(string version) => !(_exists = _exists || await ExistsAsync()) ? null
-        : await sql.QueryAsync<MigrationRun>($"SELECT * FROM {_table} WHERE version_key = {version}").SingleOrDefaultAsync();
+    public async Task<MigrationRun?> FindAsync(string version)
+    {
+        if (!_exists)
+        {
+            _exists = await ExistsAsync();
+        }
+
+        if (!_exists)
+        {
+            return null;
+        }
+
+        return await sql.QueryAsync<MigrationRun>($"SELECT * FROM {_table} WHERE version_key = {version}").SingleOrDefaultAsync();
+    }
 
     /// <returns>The last successfully applied version; <see cref="None"/> if there is none.</returns>
-    public async Task<string> LatestAsync() =>
-        await FindAsync(Current) is not { } current ? None : current.State == Migrated ? current.Version : current.Previous;
+    public async Task<string> LatestAsync()
+    {
+        var current = await FindAsync(Current);
+        if (current is null)
+        {
+            return None;
+        }
+
+        return current.State == Migrated ? current.Version : current.Previous;
+    }
 
     /// <summary>Records the state of a migration, and waits until the table shows it, because the next run depends on it.</summary>
     public async Task WriteAsync(Migration migration, string state, DateTimeOffset started, string previous, string? error = null)
     {
         var now = DateTimeOffset.UtcNow;
         var version = migration.Version.ToString(CultureInfo.InvariantCulture);
+        var startedOn = started.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
+        var completedOn = state is "RUNNING" ? "" : now.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture);
         var run = new MigrationRun(
-            version, migration.Name, state, migration.Checksum(), started.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture),
-            state is "RUNNING" ? "" : now.ToUnixTimeMilliseconds().ToString(CultureInfo.InvariantCulture), previous, error ?? "N/A");
+            version, migration.Name, state, migration.Checksum(), startedOn, completedOn, previous, error ?? "N/A");
         foreach (var key in new[] { version, Current })
         {
             await sql.InsertAsync(

@@ -85,9 +85,12 @@ internal sealed partial class MigrationProject
     public static MigrationProject Open(string configFile, Action<string> warn) => Try(() =>
     {
         var settings = UserFiles.ReadSettings(configFile, warn, Known);
-        var folder = settings.GetValueOrDefault("ksql.migrations.dir.override") is { Length: > 0 } other
-            ? other
-            : Path.Combine(Path.GetDirectoryName(Path.GetFullPath(configFile))!, FilesFolder);
+        var folder = settings.GetValueOrDefault("ksql.migrations.dir.override");
+        if (string.IsNullOrEmpty(folder))
+        {
+            folder = Path.Combine(Path.GetDirectoryName(Path.GetFullPath(configFile))!, FilesFolder);
+        }
+
         return new MigrationProject(settings, folder);
     });
 
@@ -121,7 +124,7 @@ internal sealed partial class MigrationProject
     /// <returns>The new file.</returns>
     public string Add(string description, int? version)
     {
-        var next = version ?? (Read().LastOrDefault()?.Version ?? 0) + 1;
+        var next = version ?? GetLastVersion() + 1;
         if (next is < 1 or > MaxVersion || Read().Any(migration => migration.Version == next))
         {
             throw new CommandException($"The version {next} is taken, or not between 1 and {MaxVersion}");
@@ -147,6 +150,8 @@ internal sealed partial class MigrationProject
             new UriBuilder(Server) { UserName = Uri.EscapeDataString(user), Password = Uri.EscapeDataString(Find("ksql.auth.basic.password") ?? "") };
         return address.Uri.AbsoluteUri;
     }
+
+    private int GetLastVersion() => Read().LastOrDefault()?.Version ?? 0;
 
     private string? Find(string setting) => _settings.GetValueOrDefault(setting) is { Length: > 0 } value ? value : null;
 

@@ -26,7 +26,8 @@ internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen s
     public async Task ValidateAsync()
     {
         var migrations = project.Read();
-        for (var version = await _history.LatestAsync(); version != MigrationHistory.None;)
+        var version = await _history.LatestAsync();
+        while (version != MigrationHistory.None)
         {
             var run = await _history.FindAsync(version)
                 ?? throw new ShellException($"The server has version {version}, but does not know how it came to it.");
@@ -49,6 +50,7 @@ internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen s
         foreach (var migration in project.Read())
         {
             var run = await _history.FindAsync(migration.Version.ToString(CultureInfo.InvariantCulture));
+            var error = run?.ErrorReason is null or "N/A" ? "" : run.ErrorReason;
             rows.Add(
                 [
                     $"{migration.Version}",
@@ -57,7 +59,7 @@ internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen s
                     run?.Previous ?? "",
                     TimeOf(run?.StartedOn),
                     TimeOf(run?.CompletedOn),
-                    run?.ErrorReason is { } error && error != "N/A" ? error : ""
+                    error,
                 ]);
         }
 
@@ -84,13 +86,13 @@ internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen s
         }
 
         var latest = previous == MigrationHistory.None ? 0 : int.Parse(previous, CultureInfo.InvariantCulture);
-        var chosen = choose(project.Read(screen.WriteError).Where(migration => migration.Version > latest)).ToArray();
-        if (chosen.Length == 0)
+        var migrationsToApply = choose(project.Read(screen.WriteError).Where(migration => migration.Version > latest)).ToArray();
+        if (migrationsToApply.Length == 0)
         {
             screen.WriteLine("There is nothing to do.");
         }
 
-        foreach (var migration in chosen)
+        foreach (var migration in migrationsToApply)
         {
             screen.WriteLine($"Version {migration.Version}: {migration.Name}");
             if (isDryRun)
@@ -99,17 +101,22 @@ internal sealed class Migrator(MigrationProject project, SqlClient sql, Screen s
                 continue;
             }
 
-            await ApplyAsync(migration, previous, variables);
+            await ApplyMigrationAsync(migration, previous, variables);
             previous = migration.Version.ToString(CultureInfo.InvariantCulture);
         }
     }
 
-    private static string TimeOf(string? milliseconds) =>
-        long.TryParse(milliseconds, NumberStyles.None, CultureInfo.InvariantCulture, out var time)
-            ? DateTimeOffset.FromUnixTimeMilliseconds(time).ToString("u", CultureInfo.InvariantCulture)
-            : "";
+    private static string TimeOf(string? milliseconds)
+    {
+        if (!long.TryParse(milliseconds, NumberStyles.None, CultureInfo.InvariantCulture, out var time))
+        {
+            return "";
+        }
 
-    private async Task ApplyAsync(Migration migration, string previous, IReadOnlyList<string> variables)
+        return DateTimeOffset.FromUnixTimeMilliseconds(time).ToString("u", CultureInfo.InvariantCulture);
+    }
+
+    private async Task ApplyMigrationAsync(Migration migration, string previous, IReadOnlyList<string> variables)
     {
         var started = DateTimeOffset.UtcNow;
         await _history.WriteAsync(migration, "RUNNING", started, previous);

@@ -34,38 +34,38 @@ public sealed class SqlMigrationsCommand : ICommand
 
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var read = new Arguments(arguments, ["--config-file", "-c", "--version", "-v", "--until", "-u", "--define", "-d"], Flags);
+        var options = new Arguments(arguments, ["--config-file", "-c", "--version", "-v", "--until", "-u", "--define", "-d"], Flags);
         var flags = arguments.Where(Flags.Contains).ToArray();
-        if (read.Words is [var word, ..] && !Subcommands.Contains(word))
+        if (options.Words is [var word, ..] && !Subcommands.Contains(word))
         {
             throw new CommandException($"'{Name} {word}' is no command.{Hints.For(word, Subcommands)} Try --help behind the command");
         }
 
         using var screen = new Screen(terminal, Console.IsOutputRedirected ? null : () => Console.WindowWidth);
-        if (read.Words is ["new-project", var folder, var server])
+        if (options.Words is ["new-project", var folder, var server])
         {
             MigrationProject.Create(folder, server);
             screen.WriteLine($"Created {Path.Combine(folder, MigrationProject.ConfigFile)}");
             return ExitCodes.Success;
         }
 
-        var project = MigrationProject.Open(read.Find("-c") ?? read.Find("--config-file") ?? MigrationProject.ConfigFile, terminal.Errors.WriteLine);
-        if (read.Words is ["create", var description])
+        var project = MigrationProject.Open(options.Find("-c") ?? options.Find("--config-file") ?? MigrationProject.ConfigFile, terminal.Errors.WriteLine);
+        if (options.Words is ["create", var description])
         {
-            screen.WriteLine($"Created {project.Add(description, VersionOf(read, "-v", "--version"))}");
+            screen.WriteLine($"Created {project.Add(description, VersionOf(options, "-v", "--version"))}");
             return ExitCodes.Success;
         }
 
         using var http = Connect(project);
         using var sql = new SqlClient(http);
-        var work = new Migrator(project, sql, screen);
-        Func<Task> run = read.Words switch
+        var migrator = new Migrator(project, sql, screen);
+        Func<Task> run = options.Words switch
         {
-            ["initialize-metadata"] => work.InitializeAsync,
-            ["apply"] => () => work.ApplyAsync(ChoiceOf(read, flags), [.. read.All("-d").Concat(read.All("--define"))], flags.Contains("--dry-run")),
-            ["info"] => work.ShowAsync,
-            ["validate"] => work.ValidateAsync,
-            ["destroy-metadata"] => work.DestroyAsync,
+            ["initialize-metadata"] => migrator.InitializeAsync,
+            ["apply"] => () => migrator.ApplyAsync(ChoiceOf(options, flags), [.. options.All("-d").Concat(options.All("--define"))], flags.Contains("--dry-run")),
+            ["info"] => migrator.ShowAsync,
+            ["validate"] => migrator.ValidateAsync,
+            ["destroy-metadata"] => migrator.DestroyAsync,
             _ => throw new CommandException("What is to be done? Try --help behind the command"),
         };
         return await SqlCommand.TryAsync(Connection.AddressOf(project.Server), screen, "milena: ", run);
@@ -84,21 +84,44 @@ public sealed class SqlMigrationsCommand : ICommand
     }
 
     /// <summary>Selects which of the pending versions to run.</summary>
-    private static Func<IEnumerable<Migration>, IEnumerable<Migration>> ChoiceOf(Arguments read, string[] flags)
+    private static Func<IEnumerable<Migration>, IEnumerable<Migration>> ChoiceOf(Arguments options, string[] flags)
     {
-        var until = VersionOf(read, "-u", "--until");
-        var only = VersionOf(read, "-v", "--version");
-        var next = flags.Contains("--next") || flags.Contains("-n");
-        return new[] { until is not null, only is not null, next, flags.Contains("--all") || flags.Contains("-a") }.Count(given => given) > 1
-            ? throw new CommandException("Only one of --all, --next, --until and --version can be chosen")
-            : pending => until is { } last ? pending.TakeWhile(migration => migration.Version <= last)
-                : only is { } version ? pending.Where(migration => migration.Version == version)
-                : next ? pending.Take(1)
-                : pending;
+        var lastVersion = VersionOf(options, "-u", "--until");
+        var onlyVersion = VersionOf(options, "-v", "--version");
+        var wantsNext = flags.Contains("--next") || flags.Contains("-n");
+        var wantsAll = flags.Contains("--all") || flags.Contains("-a");
+        bool[] choices = [lastVersion is not null, onlyVersion is not null, wantsNext, wantsAll];
+        if (choices.Count(isGiven => isGiven) > 1)
+        {
+            throw new CommandException("Only one of --all, --next, --until and --version can be chosen");
+        }
+
+        if (lastVersion is not null)
+        {
+            return pending => pending.TakeWhile(migration => migration.Version <= lastVersion);
+        }
+
+        if (onlyVersion is not null)
+        {
+            return pending => pending.Where(migration => migration.Version == onlyVersion);
+        }
+
+        return pending => wantsNext ? pending.Take(1) : pending;
     }
 
-    private static int? VersionOf(Arguments read, params string[] names) =>
-        names.Select(read.Find).OfType<string>().FirstOrDefault() is not { } text ? null
-        : int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var version) ? version
-        : throw new CommandException($"'{text}' is no version");
+    private static int? VersionOf(Arguments options, params string[] names)
+    {
+        var text = names.Select(options.Find).OfType<string>().FirstOrDefault();
+        if (text is null)
+        {
+            return null;
+        }
+
+        if (!int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var version))
+        {
+            throw new CommandException($"'{text}' is no version");
+        }
+
+        return version;
+    }
 }
