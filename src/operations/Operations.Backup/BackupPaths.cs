@@ -21,6 +21,7 @@ internal static class BackupPaths
     public static string PathOf(string topic, int partition, long first, int copy, bool hasHashedFolder)
     {
         var name = hasHashedFolder ? FileNames.ToHashed(topic) : topic;
-        return copy == 0 ? $"{name}-{partition}/{first:D20}.log" : $"{name}-{partition}/{first:D20}.{copy}.log";
+        var copySuffix = copy == 0 ? "" : $".{copy}";
+        return $"{name}-{partition}/{first:D20}{copySuffix}.log";
     }
 }

@@ -32,7 +32,8 @@ internal sealed class BucketReader(Bucket bucket, string name, long length) : St
     {
         if (_read == _filled && !_isAtEnd)
         {
-            (_read, _filled) = (0, await ReadPieceAsync(cancellationToken).ConfigureAwait(false));
+            _filled = await ReadPieceAsync(cancellationToken).ConfigureAwait(false);
+            _read = 0;
             _position += _filled;
             _isAtEnd = _filled < _piece.Length;
         }

@@ -23,8 +23,11 @@ public sealed partial class BucketStore(Bucket bucket, string name) : IBackupSto
 
     public int NumberOf(int copies) => _run;
 
-    public async Task<byte[]?> FindManifestAsync(CancellationToken cancellation) =>
-        (_manifest = await bucket.FindAsync(BackupManifest.FileName, cancellation).ConfigureAwait(false))?.Bytes;
+    public async Task<byte[]?> FindManifestAsync(CancellationToken cancellation)
+    {
+        _manifest = await bucket.FindAsync(BackupManifest.FileName, cancellation).ConfigureAwait(false);
+        return _manifest?.Bytes;
+    }
 
     public async Task ReplaceManifestAsync(byte[] text, CancellationToken cancellation)
     {
@@ -39,12 +42,12 @@ public sealed partial class BucketStore(Bucket bucket, string name) : IBackupSto
 
     public Stream OpenRead(string file, long bytes) => new BucketReader(bucket, file, bytes);
 
-    public async Task<IReadOnlyCollection<string>> FindLeftoversAsync(IReadOnlySet<string> current, CancellationToken cancellation) =>
-        [
-            .. (await bucket.ListAsync("", () => { }, cancellation).ConfigureAwait(false))
-                .Select(listedObject => listedObject.Name)
-                .Where(file => OfRun().IsMatch(file) && !current.Contains(file))
-        ];
+    public async Task<IReadOnlyCollection<string>> FindLeftoversAsync(IReadOnlySet<string> current, CancellationToken cancellation)
+    {
+        var objects = await bucket.ListAsync("", () => { }, cancellation).ConfigureAwait(false);
+        var files = objects.Select(listedObject => listedObject.Name);
+        return [.. files.Where(file => OfRun().IsMatch(file) && !current.Contains(file))];
+    }
 
     public Task DeleteAsync(string file, CancellationToken cancellation) => bucket.DeleteAsync(file, cancellation);
 

@@ -47,77 +47,127 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     public async Task<BackupResult> RunAsync(
         Func<string, bool> isWanted, Action<long, long>? progress = null, CancellationToken cancellation = default)
     {
-        using var ours = store.Enter();
+        using var storeLock = store.Enter();
         var time = DateTimeOffset.UtcNow;
-        var before = await BackupManifest.FindAsync(store, cancellation).ConfigureAwait(false);
+        var previous = await BackupManifest.FindAsync(store, cancellation).ConfigureAwait(false);
         var cluster = await _admin.DescribeClusterAsync(cancellation: cancellation).ConfigureAwait(false);
-        if (before is not null && before.Cluster != cluster.Id)
+        if (previous is not null && previous.Cluster != cluster.Id)
         {
             throw new BackupException(
-                $"{store.Name} holds a backup of the cluster {before.Cluster}, and this is {cluster.Id}: choose another place.");
+                $"{store.Name} holds a backup of the cluster {previous.Cluster}, and this is {cluster.Id}: choose another place.");
         }
 
         var missing = new List<string>();
         _skippedOffsets = 0;
-        var known = (before?.Topics ?? []).ToDictionary(topic => topic.Name);
+        var savedTopics = (previous?.Topics ?? []).ToDictionary(topic => topic.Name);
         var rejected = new Dictionary<string, string>();
-        var stretches = await PlanAsync(isWanted, known, missing, rejected, cancellation).ConfigureAwait(false);
-        var replaced = new List<string>();
-        var done = 0L;
-        var total = stretches.Sum(stretch => stretch.End - stretch.From);
+        var ranges = await PlanAsync(isWanted, savedTopics, missing, rejected, cancellation).ConfigureAwait(false);
+        var (records, replacedFiles) = await CopyTopicsAsync(ranges, savedTopics, time, missing, progress, cancellation)
+            .ConfigureAwait(false);
+
+        var manifest = await BuildManifestAsync(cluster.Id, time, savedTopics, previous, missing, cancellation).ConfigureAwait(false);
+        var leftovers = await store.FindLeftoversAsync(manifest.Files.ToHashSet(), cancellation).ConfigureAwait(false);
+        var unusedFiles = replacedFiles.Union(leftovers).ToList();
+        await manifest.WriteAsync(store, cancellation).ConfigureAwait(false);
+        var notes = await DeleteAsync(unusedFiles, cancellation).ConfigureAwait(false);
+
+        if (rejected.Count > 0)
+        {
+            var pronoun = rejected.Count == 1 ? "it" : "them";
+            throw new BackupException(
+                $"{string.Join("\n", rejected.Values)}\nThe backup has what earlier runs have copied of {pronoun}, "
+                    + "and everything else as it is now.");
+        }
+
+        var topicCount = ranges.Select(range => range.Topic.Name).Distinct().Count();
+        return new BackupResult(manifest, topicCount, records, [.. missing, .. notes]) { SkippedOffsets = _skippedOffsets };
+    }
+
+    /// <param name="savedTopics">The topics of the backup. Each topic that is copied completely gets a new entry.</param>
+    /// <returns>The number of copied records, and the files of earlier runs that this run replaces.</returns>
+    private async Task<(long Records, List<string> ReplacedFiles)> CopyTopicsAsync(
+        List<CopyRange> ranges,
+        Dictionary<string, BackupTopic> savedTopics,
+        DateTimeOffset time,
+        List<string> missing,
+        Action<long, long>? progress,
+        CancellationToken cancellation)
+    {
+        var replacedFiles = new List<string>();
+        var offsetsDone = 0L;
+        var totalOffsets = ranges.Sum(range => range.End - range.From);
         var records = 0L;
-        foreach (var topic in stretches.GroupBy(stretch => stretch.Topic.Name))
+        foreach (var topic in ranges.GroupBy(range => range.Topic.Name))
         {
             var partitions = new List<BackupPartition>();
-            foreach (var some in topic.OrderBy(stretch => stretch.Partition).Chunk(PartitionsAtOnce))
+            foreach (var chunk in topic.OrderBy(range => range.Partition).Chunk(PartitionsAtOnce))
             {
-                if (await CopyUnlessDeletedAsync(some, missing, passed => progress?.Invoke(done + passed, total), cancellation)
-                    .ConfigureAwait(false) is not { } copied)
+                var copied = await CopyUnlessDeletedAsync(chunk, missing, ReportProgress, cancellation).ConfigureAwait(false);
+                if (copied is null)
                 {
                     break;
                 }
 
-                foreach (var (stretch, files) in copied)
+                foreach (var (range, files) in copied)
                 {
-                    var added = files.Select(file => file with { Copy = stretch.Copy, HasHashedFolder = stretch.HasHashedFolder });
-                    BackupFile[] all = [.. stretch.Files, .. added];
-                    partitions.Add(new BackupPartition(stretch.End, all, stretch.Groups, stretch.ShareGroups) { Start = stretch.Start });
-                    done = done + stretch.End - stretch.From;
-                    records = records + files.Sum(file => file.Records);
+                    partitions.Add(ToBackupPartition(range, files));
+                    offsetsDone += range.End - range.From;
+                    records += files.Sum(file => file.Records);
                 }
             }
 
+            var savedTopic = savedTopics.GetValueOrDefault(topic.Key);
             if (partitions.Count < topic.Count())
             {
-                missing.Add(
-                    $"The topic '{topic.Key}' was deleted while it was copied: "
-                        + $"{(known.ContainsKey(topic.Key) ? "the backup has what earlier runs have copied" : "it is not in the backup")}.");
+                var outcome = savedTopic is null ? "it is not in the backup" : "the backup has what earlier runs have copied";
+                missing.Add($"The topic '{topic.Key}' was deleted while it was copied: {outcome}.");
                 continue;
             }
 
-            if (topic.First() is { IsFromStart: true } && known.TryGetValue(topic.Key, out var former))
+            var first = topic.First();
+            if (first.IsFromStart && savedTopic is not null)
             {
-                replaced.AddRange(former.Files);
+                replacedFiles.AddRange(savedTopic.Files);
             }
 
-            var described = topic.First().Topic;
-            known[topic.Key] = new BackupTopic(
-                topic.Key, described.Id, time, described.Partitions.Max(partition => partition.Replicas.Count), topic.First().Settings, partitions);
+            var replicas = first.Topic.Partitions.Max(partition => partition.Replicas.Count);
+            savedTopics[topic.Key] = new BackupTopic(topic.Key, first.Topic.Id, time, replicas, first.Settings, partitions);
         }
 
-        var rules = await RequestAsync("ACLs", _admin.DescribeAclsAsync(cancellation: cancellation), [], before?.Rules, missing)
+        return (records, replacedFiles);
+
+        void ReportProgress(long offsetsOfChunk) => progress?.Invoke(offsetsDone + offsetsOfChunk, totalOffsets);
+    }
+
+    private static BackupPartition ToBackupPartition(CopyRange range, IReadOnlyList<BackupFile> newFiles)
+    {
+        var added = newFiles.Select(file => file with { Copy = range.Copy, HasHashedFolder = range.HasHashedFolder });
+        BackupFile[] files = [.. range.Files, .. added];
+        return new BackupPartition(range.End, files, range.Groups, range.ShareGroups) { Start = range.Start };
+    }
+
+    /// <summary>Reads the ACLs, quotas, users and cluster settings, and combines them with the topics.</summary>
+    private async Task<BackupManifest> BuildManifestAsync(
+        string? clusterId,
+        DateTimeOffset time,
+        Dictionary<string, BackupTopic> savedTopics,
+        BackupManifest? previous,
+        List<string> missing,
+        CancellationToken cancellation)
+    {
+        var rules = await RequestAsync("ACLs", _admin.DescribeAclsAsync(cancellation: cancellation), [], previous?.Rules, missing)
             .ConfigureAwait(false);
         var quotas = await RequestAsync(
             "quotas",
             _admin.DescribeQuotasAsync(cancellation: cancellation),
             new Dictionary<QuotaEntity, IReadOnlyDictionary<string, double>>(),
-            before?.Quotas.ToDictionary(quota => quota.Entity, quota => quota.Limits),
+            previous?.Quotas.ToDictionary(quota => quota.Entity, quota => quota.Limits),
             missing).ConfigureAwait(false);
         var users = await RequestAsync(
             "users",
             _admin.DescribeScramUsersAsync(cancellation),
             new Dictionary<string, IReadOnlyList<ScramCredential>>(),
-            before?.Users.ToDictionary(user => user, _ => (IReadOnlyList<ScramCredential>)[]),
+            previous?.Users.ToDictionary(user => user, _ => (IReadOnlyList<ScramCredential>)[]),
             missing).ConfigureAwait(false);
         if (users.Count > 0)
         {
@@ -126,27 +176,16 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
                     + $"{string.Join(", ", users.Keys.Order(StringComparer.Ordinal))}.");
         }
 
-        var settings = await ClusterSettings.ReadAsync(_admin, before?.Settings ?? [], missing, cancellation).ConfigureAwait(false);
-        var manifest = new BackupManifest(
-            cluster.Id,
+        var settings = await ClusterSettings.ReadAsync(_admin, previous?.Settings ?? [], missing, cancellation).ConfigureAwait(false);
+        return new BackupManifest(
+            clusterId,
             time,
-            [.. known.Values.OrderBy(topic => topic.Name, StringComparer.Ordinal)],
+            [.. savedTopics.Values.OrderBy(topic => topic.Name, StringComparer.Ordinal)],
             rules,
             [.. quotas.Select(quota => new BackupQuota(quota.Key, quota.Value))],
             [.. users.Keys.Order(StringComparer.Ordinal)],
             missing,
             settings);
-        var unused = replaced.Union(await store.FindLeftoversAsync(manifest.Files.ToHashSet(), cancellation).ConfigureAwait(false)).ToList();
-        await manifest.WriteAsync(store, cancellation).ConfigureAwait(false);
-        var notes = await DeleteAsync(unused, cancellation).ConfigureAwait(false);
-        return rejected.Count == 0
-            ? new BackupResult(manifest, stretches.Select(stretch => stretch.Topic.Name).Distinct().Count(), records, [.. missing, .. notes])
-            {
-                SkippedOffsets = _skippedOffsets,
-            }
-            : throw new BackupException(
-                $"{string.Join("\n", rejected.Values)}\nThe backup has what earlier runs have copied of {(rejected.Count == 1 ? "it" : "them")}, "
-                    + "and everything else as it is now.");
     }
 
     /// <returns>A note if a file cannot be deleted. That is no failure, because the backup is complete.</returns>
@@ -169,16 +208,16 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
 
     /// <summary>What is to be copied of each partition, and how far its groups have read.</summary>
     /// <param name="rejected">Receives the topics whose backup cannot be continued, each with the reason.</param>
-    private async Task<List<Stretch>> PlanAsync(
+    private async Task<List<CopyRange>> PlanAsync(
         Func<string, bool> isWanted,
-        Dictionary<string, BackupTopic> known,
+        Dictionary<string, BackupTopic> savedTopics,
         List<string> missing,
         Dictionary<string, string> rejected,
         CancellationToken cancellation)
     {
-        var all = (await _admin.ListTopicsAsync(cancellation: cancellation).ConfigureAwait(false)).Select(topic => topic.Name).ToList();
-        var names = all.Where(isWanted).ToList();
-        if (names.Count == 0 && all.Count > 0)
+        var allNames = (await _admin.ListTopicsAsync(cancellation: cancellation).ConfigureAwait(false)).Select(topic => topic.Name).ToList();
+        var names = allNames.Where(isWanted).ToList();
+        if (names.Count == 0 && allNames.Count > 0)
         {
             throw new BackupException("None of the cluster's topics is to be copied. Look at the names that were asked for.");
         }
@@ -188,7 +227,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         var settings = await _admin.DescribeConfigsAsync(described.Succeeded.Select(ConfigResource.Topic), cancellation: cancellation)
             .ConfigureAwait(false);
         settings.ThrowIfFailed();
-        var (groups, shareGroups, hidden) = await GroupOffsetsAsync(known.Values, missing, cancellation).ConfigureAwait(false);
+        var (groups, shareGroups, hiddenGroups) = await GroupOffsetsAsync(savedTopics.Values, missing, cancellation).ConfigureAwait(false);
         var partitions = described.Values.Values
             .SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Name, partition.Partition)))
             .ToList();
@@ -196,84 +235,125 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             cancellation: cancellation)
             .ConfigureAwait(false);
         starts.ThrowIfFailed();
-        var ends = await FindEndsAsync(
-            partitions.ToLookup(partition => IsCompacted(settings.Values[ConfigResource.Topic(partition.Topic)])), missing, cancellation)
-                .ConfigureAwait(false);
-        var spellings = names.Union(known.Keys).ToLookup(name => name, StringComparer.OrdinalIgnoreCase);
-        var stretches = new List<Stretch>();
-        var missed = new List<TopicPartition>();
+        var partitionsByCompaction = partitions.ToLookup(partition => IsCompacted(settings.Values[ConfigResource.Topic(partition.Topic)]));
+        var ends = await FindEndsAsync(partitionsByCompaction, missing, cancellation).ConfigureAwait(false);
+        var spellings = names.Union(savedTopics.Keys).ToLookup(name => name, StringComparer.OrdinalIgnoreCase);
+        var ranges = new List<CopyRange>();
+        var partitionsWithGaps = new List<TopicPartition>();
         foreach (var partition in partitions)
         {
             var topic = described.Values[partition.Topic];
             var end = ends[partition];
             var start = starts.Values[partition].Offset ?? 0;
-            var copied = known.GetValueOrDefault(topic.Name) is { } before ? before.Partitions.ElementAtOrDefault(partition.Partition) : null;
-            if (known.TryGetValue(topic.Name, out before) && (before.Id != topic.Id || copied?.End > end))
+            var savedTopic = savedTopics.GetValueOrDefault(topic.Name);
+            if (savedTopic is not null && FindConflict(savedTopic, topic, partition, end) is { } conflict)
             {
-                rejected.TryAdd(topic.Name, before.Id != topic.Id
-                    ? $"The topic '{topic.Name}' is not the one that {store.Name} holds: it was deleted and created again. Choose another place, "
-                        + "so that the records of both are kept."
-                    : $"{partition} ends at offset {end}, and {store.Name} holds it up to {copied!.End}: the cluster has lost records. "
-                        + "Choose another place.");
+                rejected.TryAdd(topic.Name, conflict);
                 continue;
             }
 
-            var inForce = settings.Values[ConfigResource.Topic(topic.Name)];
-            var copies = before?.Partitions.SelectMany(backupPartition => backupPartition.Files).Select(file => file.Copy)
-                .DefaultIfEmpty().Max() ?? 0;
-            var isFromStart = before is not null && MayHaveForgotten(inForce, before.Time);
+            var topicSettings = settings.Values[ConfigResource.Topic(topic.Name)];
+            var savedPartition = savedTopic?.Partitions.ElementAtOrDefault(partition.Partition);
+            var continuedPartition = savedPartition;
+            var copyNumber = savedTopic is null ? 0 : GetLastCopyNumber(savedTopic);
+            var isFromStart = savedTopic is not null && MayHaveForgotten(topicSettings, savedTopic.Time);
             if (isFromStart)
             {
-                copied = null;
-                copies = copies + 1;
+                continuedPartition = null;
+                copyNumber++;
             }
 
-            if (start > copied?.End)
+            if (continuedPartition is not null && start > continuedPartition.End)
             {
-                missed.Add(partition);
+                partitionsWithGaps.Add(partition);
             }
 
-            // Also save the retention that the topic inherits from the broker. The target cluster may have a shorter one, and would delete old
-            // records as soon as they are restored.
-            var kept = inForce.Values.Where(setting =>
-                setting.Name is "cleanup.policy" or "retention.ms" or "retention.bytes"
-                    && setting.Source is ConfigSource.Broker or ConfigSource.AllBrokers or ConfigSource.StartOfBroker);
-            var own = TopicQuery.OwnOf(inForce)
-                .Concat(kept)
-                .Where(setting => setting.Value is not null)
-                .ToDictionary(setting => setting.Name, setting => setting.Value!);
-            var offsets = groups.Where(group => group.Value.ContainsKey(partition)).ToDictionary(
-                // Consumers of uncommitted records may be ahead of what is copied.
-                group => group.Key, group => new BackupOffset(Math.Min(group.Value[partition].Offset, end), group.Value[partition].Metadata));
-            var shares = shareGroups.Where(group => group.Value.ContainsKey(partition))
-                .ToDictionary(group => group.Key, group => Math.Min(group.Value[partition].Offset, end));
-            foreach (var place in before?.Partitions.ElementAtOrDefault(partition.Partition)?.Places.Where(place => hidden.Contains(place.Id)) ?? [])
+            var settingsToSave = SelectSettingsToSave(topicSettings);
+            var keptOffsets = savedPartition?.Places.Where(place => hiddenGroups.Contains(place.Id)) ?? [];
+            var (offsets, shareOffsets) = CollectGroupOffsets(partition, end, groups, shareGroups, keptOffsets);
+            var firstNewOffset = Math.Max(start, continuedPartition?.End ?? 0);
+            ranges.Add(new CopyRange(
+                topic,
+                settingsToSave,
+                partition.Partition,
+                From: Math.Min(firstNewOffset, end),
+                End: end,
+                Files: continuedPartition?.Files ?? [],
+                Copy: store.NumberOf(copyNumber),
+                isFromStart,
+                offsets,
+                shareOffsets)
             {
-                if (place.IsShare)
-                {
-                    shares.Add(place.Id, place.Offset);
-                }
-                else
-                {
-                    offsets.Add(place.Id, new BackupOffset(place.Offset, place.Note));
-                }
-            }
-
-            stretches.Add(
-                new Stretch(
-                    topic, own, partition.Partition, Math.Min(Math.Max(start, copied?.End ?? 0), end), end, copied?.Files ?? [],
-                    store.NumberOf(copies), isFromStart, offsets, shares)
-                {
-                    Start = Math.Min(start, end),
-                    HasHashedFolder = BackupPaths.NeedsHashedFolder(topic.Name, partition.Partition, spellings[topic.Name].Count()),
-                });
+                Start = Math.Min(start, end),
+                HasHashedFolder = BackupPaths.NeedsHashedFolder(topic.Name, partition.Partition, spellings[topic.Name].Count()),
+            });
         }
 
-        missing.AddRange(missed.GroupBy(partition => partition.Topic).Select(topic =>
+        missing.AddRange(partitionsWithGaps.GroupBy(partition => partition.Topic).Select(topic =>
             $"Records of the topic '{topic.Key}' were deleted before any run had copied them, in {topic.Count()} of its partitions. "
                 + "To keep such records, back up more often than the topic's retention."));
-        stretches.RemoveAll(stretch => rejected.ContainsKey(stretch.Topic.Name));
-        return stretches;
+        ranges.RemoveAll(range => rejected.ContainsKey(range.Topic.Name));
+        return ranges;
+    }
+
+    /// <returns>Why the backup of the partition cannot be continued; null if it can.</returns>
+    private string? FindConflict(BackupTopic savedTopic, TopicDescription topic, TopicPartition partition, long end)
+    {
+        if (savedTopic.Id != topic.Id)
+        {
+            return $"The topic '{topic.Name}' is not the one that {store.Name} holds: it was deleted and created again. Choose another place, "
+                + "so that the records of both are kept.";
+        }
+
+        var savedPartition = savedTopic.Partitions.ElementAtOrDefault(partition.Partition);
+        if (savedPartition is not null && savedPartition.End > end)
+        {
+            return $"{partition} ends at offset {end}, and {store.Name} holds it up to {savedPartition.End}: the cluster has lost records. "
+                + "Choose another place.";
+        }
+
+        return null;
+    }
+
+    private static int GetLastCopyNumber(BackupTopic topic) =>
+        topic.Partitions.SelectMany(partition => partition.Files).Select(file => file.Copy).DefaultIfEmpty().Max();
+
+    private static Dictionary<string, string> SelectSettingsToSave(IReadOnlyDictionary<string, ConfigEntry> settings)
+    {
+        // Also save the retention that the topic inherits from the broker. The target cluster may have a shorter one, and would delete old
+        // records as soon as they are restored.
+        var inheritedRetention = settings.Values
+            .Where(setting => setting.Name is "cleanup.policy" or "retention.ms" or "retention.bytes")
+            .Where(setting => setting.Source is ConfigSource.Broker or ConfigSource.AllBrokers or ConfigSource.StartOfBroker);
+        return TopicQuery.OwnOf(settings)
+            .Concat(inheritedRetention)
+            .Where(setting => setting.Value is not null)
+            .ToDictionary(setting => setting.Name, setting => setting.Value!);
+    }
+
+    /// <param name="keptOffsets">The offsets that earlier runs have saved for groups which this user cannot read now.</param>
+    private static (Dictionary<string, BackupOffset> Consumers, Dictionary<string, long> Shares) CollectGroupOffsets(
+        TopicPartition partition, long end, GroupOffsets groups, GroupOffsets shareGroups, IEnumerable<GroupPlace> keptOffsets)
+    {
+        // Consumers of uncommitted records may be ahead of what is copied, so offsets are capped at the end.
+        var offsets = groups.Where(group => group.Value.ContainsKey(partition)).ToDictionary(
+            group => group.Key,
+            group => new BackupOffset(Math.Min(group.Value[partition].Offset, end), group.Value[partition].Metadata));
+        var shares = shareGroups.Where(group => group.Value.ContainsKey(partition))
+            .ToDictionary(group => group.Key, group => Math.Min(group.Value[partition].Offset, end));
+        foreach (var place in keptOffsets)
+        {
+            if (place.IsShare)
+            {
+                shares.Add(place.Id, place.Offset);
+            }
+            else
+            {
+                offsets.Add(place.Id, new BackupOffset(place.Offset, place.Note));
+            }
+        }
+
+        return (offsets, shares);
     }
 
     /// <summary>Finds the offsets to copy up to: the end offsets, after waiting for the transactions that are open before them.</summary>
@@ -291,22 +371,24 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
             ends[partition] = end;
         }
 
-        List<TopicPartition> open = [.. ends.Keys];
-        for (var begun = Stopwatch.GetTimestamp(); ; await Task.Delay(PollInterval, cancellation).ConfigureAwait(false))
+        List<TopicPartition> unstablePartitions = [.. ends.Keys];
+        var startedAt = Stopwatch.GetTimestamp();
+        while (true)
         {
-            var stable = await RequestEndsAsync(open, readCommitted: true, cancellation).ConfigureAwait(false);
+            var stableOffsets = await RequestEndsAsync(unstablePartitions, readCommitted: true, cancellation).ConfigureAwait(false);
             // Ignore a topic that was deleted during the wait. The copy step reports it.
-            open = [.. open.Where(partition => stable.TryGetValue(partition, out var end) && end < ends[partition])];
-            if (open.Count > 0 && Stopwatch.GetElapsedTime(begun) < TransactionTimeout)
+            unstablePartitions = [.. unstablePartitions.Where(partition => stableOffsets.TryGetValue(partition, out var end) && end < ends[partition])];
+            if (unstablePartitions.Count > 0 && Stopwatch.GetElapsedTime(startedAt) < TransactionTimeout)
             {
+                await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
                 continue;
             }
 
-            foreach (var partition in open)
+            foreach (var partition in unstablePartitions)
             {
-                ends[partition] = stable[partition];
+                ends[partition] = stableOffsets[partition];
                 missing.Add(
-                    $"{partition} is in the backup up to offset {stable[partition]}, where a transaction has begun that does not end. "
+                    $"{partition} is in the backup up to offset {stableOffsets[partition]}, where a transaction has begun that does not end. "
                         + "What groups have written behind that is missing, and they will not write it again.");
             }
 
@@ -334,30 +416,35 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     /// Whether compaction may have removed tombstones that were written since the last run. Copying only the new records would
     /// then miss those deletions.
     /// </summary>
-    private static bool MayHaveForgotten(IReadOnlyDictionary<string, ConfigEntry> settings, DateTimeOffset last) =>
-        IsCompacted(settings)
-        && DateTimeOffset.UtcNow
-            - last >= TimeSpan.FromMilliseconds(
-                Math.Min(
-                    long.Parse(settings["delete.retention.ms"].Value!, CultureInfo.InvariantCulture), (long)TimeSpan.MaxValue.TotalMilliseconds));
+    private static bool MayHaveForgotten(IReadOnlyDictionary<string, ConfigEntry> settings, DateTimeOffset lastRun)
+    {
+        if (!IsCompacted(settings))
+        {
+            return false;
+        }
 
-    /// <param name="known">What earlier runs have copied.</param>
+        var retentionMs = long.Parse(settings["delete.retention.ms"].Value!, CultureInfo.InvariantCulture);
+        var retention = TimeSpan.FromMilliseconds(Math.Min(retentionMs, (long)TimeSpan.MaxValue.TotalMilliseconds));
+        return DateTimeOffset.UtcNow - lastRun >= retention;
+    }
+
+    /// <param name="savedTopics">What earlier runs have copied.</param>
     /// <returns>
     /// The offsets of consumer groups and of share groups, and the groups of earlier runs whose offsets this user cannot read now. The backup keeps
     /// the old offsets of those.
     /// </returns>
     private async Task<(GroupOffsets Consumers, GroupOffsets Shares, IReadOnlySet<string> Hidden)> GroupOffsetsAsync(
-        IEnumerable<BackupTopic> known, List<string> missing, CancellationToken cancellation)
+        IEnumerable<BackupTopic> savedTopics, List<string> missing, CancellationToken cancellation)
     {
-        var groups = (await _admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false))
+        var groupsByIsShare = (await _admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false))
             .ToLookup(group => group.Type == ShareGroup, group => group.Id);
         // Groups that this user may not see are not listed, just like deleted groups. Ask for their offsets to distinguish the two.
-        var unlisted = known.SelectMany(topic => topic.Partitions)
+        var unlisted = savedTopics.SelectMany(topic => topic.Partitions)
             .SelectMany(partition => partition.Places)
             .Select(place => place.Id)
-            .Except(groups.SelectMany(some => some));
-        var asked = await _admin.ListGroupOffsetsAsync(unlisted, cancellation: cancellation).ConfigureAwait(false);
-        var hidden = asked.Errors.Where(error => error.Value.Code != ErrorCode.GroupIdNotFound).Select(error => error.Key).ToHashSet();
+            .Except(groupsByIsShare.SelectMany(ids => ids));
+        var unlistedOffsets = await _admin.ListGroupOffsetsAsync(unlisted, cancellation: cancellation).ConfigureAwait(false);
+        var hidden = unlistedOffsets.Errors.Where(error => error.Value.Code != ErrorCode.GroupIdNotFound).Select(error => error.Key).ToHashSet();
         if (hidden.Count > 0)
         {
             missing.Add(
@@ -365,9 +452,9 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
                     + $"{string.Join(", ", hidden.Order(StringComparer.Ordinal))}.");
         }
 
-        var offsets = await _admin.ListGroupOffsetsAsync(groups[false], cancellation: cancellation).ConfigureAwait(false);
+        var offsets = await _admin.ListGroupOffsetsAsync(groupsByIsShare[false], cancellation: cancellation).ConfigureAwait(false);
         ThrowIfFailed(offsets, ErrorCode.GroupIdNotFound);
-        var shares = await _admin.ListShareOffsetsAsync(groups[true], cancellation).ConfigureAwait(false);
+        var shares = await _admin.ListShareOffsetsAsync(groupsByIsShare[true], cancellation).ConfigureAwait(false);
         // The first Kafka versions with share groups cannot list their offsets.
         missing.AddRange(
             shares.Errors.Where(error => error.Value.Code != ErrorCode.GroupIdNotFound)
@@ -375,10 +462,10 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         return (offsets.Values, shares.Values, hidden);
     }
 
-    /// <param name="isGone">The error to ignore: a topic or group may be deleted after it was listed.</param>
-    private static void ThrowIfFailed(Results<string> results, ErrorCode isGone)
+    /// <param name="ignoredError">The error to ignore: a topic or group may be deleted after it was listed.</param>
+    private static void ThrowIfFailed(Results<string> results, ErrorCode ignoredError)
     {
-        if (results.Errors.Values.Any(error => error.Code != isGone))
+        if (results.Errors.Values.Any(error => error.Code != ignoredError))
         {
             results.ThrowIfFailed();
         }
@@ -386,16 +473,16 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
 
     /// <returns>Null where the topic was deleted meanwhile.</returns>
     /// <inheritdoc cref="CopyAsync"/>
-    private async Task<IReadOnlyList<(Stretch Stretch, IReadOnlyList<BackupFile> Files)>?> CopyUnlessDeletedAsync(
-        Stretch[] stretches, List<string> missing, Action<long> passed, CancellationToken cancellation)
+    private async Task<IReadOnlyList<(CopyRange Range, IReadOnlyList<BackupFile> Files)>?> CopyUnlessDeletedAsync(
+        CopyRange[] ranges, List<string> missing, Action<long> reportProgress, CancellationToken cancellation)
     {
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        var watching = WatchAsync(stretches[0].Topic, reading);
+        var watching = WatchAsync(ranges[0].Topic, reading);
         try
         {
-            var copied = await CopyAsync(stretches, missing, passed, reading.Token, cancellation).ConfigureAwait(false);
+            var copied = await CopyAsync(ranges, missing, reportProgress, reading.Token, cancellation).ConfigureAwait(false);
             // The topic may have been deleted and created again between two checks of the watcher. The copy then has the new topic's records.
-            return await IsReplacedAsync(stretches[0].Topic, cancellation).ConfigureAwait(false) ? null : copied;
+            return await IsReplacedAsync(ranges[0].Topic, cancellation).ConfigureAwait(false) ? null : copied;
         }
         catch (OperationCanceledException) when (reading.IsCancellationRequested && !cancellation.IsCancellationRequested)
         {
@@ -404,7 +491,7 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         catch (BackupException)
         {
             // Offsets also go back if the topic was deleted and created again. That is not a loss of records.
-            if (await IsReplacedAsync(stretches[0].Topic, cancellation).ConfigureAwait(false))
+            if (await IsReplacedAsync(ranges[0].Topic, cancellation).ConfigureAwait(false))
             {
                 return null;
             }
@@ -419,9 +506,11 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     }
 
     /// <summary>Whether the topic was deleted, and another one has its name.</summary>
-    private async Task<bool> IsReplacedAsync(TopicDescription topic, CancellationToken cancellation) =>
-        (await _admin.DescribeTopicsAsync([topic.Name], cancellation: cancellation).ConfigureAwait(false)).Values.TryGetValue(topic.Name, out var now)
-            && now.Id != topic.Id;
+    private async Task<bool> IsReplacedAsync(TopicDescription topic, CancellationToken cancellation)
+    {
+        var described = await _admin.DescribeTopicsAsync([topic.Name], cancellation: cancellation).ConfigureAwait(false);
+        return described.Values.TryGetValue(topic.Name, out var current) && current.Id != topic.Id;
+    }
 
     /// <summary>
     /// Cancels reading when the topic is deleted. Otherwise the consumer would wait forever, or continue in a new topic of the same name.
@@ -429,13 +518,20 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     private async Task WatchAsync(TopicDescription topic, CancellationTokenSource reading)
     {
         // A broker that has just started may not know all topics for a moment.
-        for (var misses = 0; misses < 2;)
+        const int MaxMisses = 2;
+        var misses = 0;
+        while (misses < MaxMisses)
         {
             await Task.Delay(BetweenChecks, reading.Token).ConfigureAwait(false);
             var found = await _admin.DescribeTopicsAsync([topic.Name], cancellation: reading.Token).ConfigureAwait(false);
-            misses = found.Values.TryGetValue(topic.Name, out var now) ? (now.Id == topic.Id ? 0 : 2)
-                : found.Errors[topic.Name].Code == ErrorCode.UnknownTopicOrPartition ? misses + 1
-                : 0;
+            var current = found.Values.GetValueOrDefault(topic.Name);
+            if (current is not null && current.Id != topic.Id)
+            {
+                break;
+            }
+
+            var isUnknown = current is null && found.Errors[topic.Name].Code == ErrorCode.UnknownTopicOrPartition;
+            misses = isUnknown ? misses + 1 : 0;
         }
 
         await reading.CancelAsync().ConfigureAwait(false);
@@ -443,33 +539,32 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
 
     /// <summary>Copies offset ranges of one topic.</summary>
     /// <param name="missing">Gets a sentence for each range that is deleted before it is read.</param>
-    /// <param name="passed">Receives the number of offsets done.</param>
+    /// <param name="reportProgress">Receives the number of offsets done.</param>
     /// <param name="reading">Cancels only the reading: files that were read to the end are still completed.</param>
-    private async Task<IReadOnlyList<(Stretch Stretch, IReadOnlyList<BackupFile> Files)>> CopyAsync(
-        Stretch[] stretches, List<string> missing, Action<long> passed, CancellationToken reading, CancellationToken cancellation)
+    private async Task<IReadOnlyList<(CopyRange Range, IReadOnlyList<BackupFile> Files)>> CopyAsync(
+        CopyRange[] ranges, List<string> missing, Action<long> reportProgress, CancellationToken reading, CancellationToken cancellation)
     {
-        var topic = stretches[0].Topic.Name;
+        var topic = ranges[0].Topic.Name;
         var writers = new Dictionary<int, PartitionFileWriter>();
         try
         {
-            foreach (var stretch in stretches)
+            foreach (var range in ranges)
             {
-                writers[stretch.Partition] = new PartitionFileWriter(
-                    first => store.Create(BackupPaths.PathOf(topic, stretch.Partition, first, stretch.Copy, stretch.HasHashedFolder)), stretch.From);
+                writers[range.Partition] = new PartitionFileWriter(
+                    first => store.Create(BackupPaths.PathOf(topic, range.Partition, first, range.Copy, range.HasHashedFolder)), range.From);
             }
 
-            await using var windows = new WindowReader(client, topic, stretches.Length, readCommitted: true, reportsDeleted: true);
-            var reached = stretches.ToDictionary(stretch => stretch.Partition, stretch => stretch.From);
-            await foreach (var raw in windows.StreamAsync(
-                stretches.ToDictionary(stretch => stretch.Partition, stretch => (stretch.From, stretch.End)), _ => { }, reading)
-                    .ConfigureAwait(false))
+            await using var windows = new WindowReader(client, topic, ranges.Length, readCommitted: true, reportsDeleted: true);
+            var nextOffsets = ranges.ToDictionary(range => range.Partition, range => range.From);
+            var bounds = ranges.ToDictionary(range => range.Partition, range => (range.From, range.End));
+            await foreach (var raw in windows.StreamAsync(bounds, _ => { }, reading).ConfigureAwait(false))
             {
                 var (record, damage) = raw;
                 if (raw.IsDeleted)
                 {
                     missing.Add(damage!);
                     _skippedOffsets += raw.DeletedOffsets;
-                    var deletedFrom = stretches.First(stretch => stretch.Partition == record.Partition);
+                    var deletedFrom = ranges.First(range => range.Partition == record.Partition);
                     deletedFrom.Start = Math.Min(record.Offset + raw.DeletedOffsets, deletedFrom.End);
                     continue;
                 }
@@ -479,26 +574,25 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
                     throw new BackupException($"{damage} The backup is as it was. 'milena doctor' says how to repair the records or give them up.");
                 }
 
-                if (record.Offset < reached[record.Partition])
+                if (record.Offset < nextOffsets[record.Partition])
                 {
                     throw new BackupException(
-                        $"{record.TopicPartition} went back from offset {reached[record.Partition]} to {record.Offset} while it was copied: "
+                        $"{record.TopicPartition} went back from offset {nextOffsets[record.Partition]} to {record.Offset} while it was copied: "
                             + "the cluster has lost records. The backup is as it was.");
                 }
 
                 await writers[record.Partition].AddAsync(record, cancellation).ConfigureAwait(false);
-                reached[record.Partition] = record.Offset + 1;
-                passed(stretches.Sum(stretch => reached[stretch.Partition] - stretch.From));
+                nextOffsets[record.Partition] = record.Offset + 1;
+                reportProgress(ranges.Sum(range => nextOffsets[range.Partition] - range.From));
             }
 
-            var copied = new (Stretch, IReadOnlyList<BackupFile>)[stretches.Length];
-            await Parallel.ForAsync(
-                0,
-                stretches.Length,
-                new ParallelOptions { MaxDegreeOfParallelism = FilesAtOnce, CancellationToken = cancellation },
-                async (i, stop) =>
-                    copied[i] = (stretches[i], await writers[stretches[i].Partition].CompleteAsync(stop).ConfigureAwait(false)))
-                        .ConfigureAwait(false);
+            var copied = new (CopyRange, IReadOnlyList<BackupFile>)[ranges.Length];
+            var parallelism = new ParallelOptions { MaxDegreeOfParallelism = FilesAtOnce, CancellationToken = cancellation };
+            await Parallel.ForAsync(0, ranges.Length, parallelism, async (i, stop) =>
+            {
+                var files = await writers[ranges[i].Partition].CompleteAsync(stop).ConfigureAwait(false);
+                copied[i] = (ranges[i], files);
+            }).ConfigureAwait(false);
             return copied;
         }
         finally
@@ -511,9 +605,9 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
     }
 
     /// <summary>Awaits a request that the cluster may not support, or may refuse to this user.</summary>
-    /// <param name="none">The result if the cluster does not support the request.</param>
-    /// <param name="before">The result of the last run, kept if this user is refused; null if there was no earlier run.</param>
-    private static async Task<T> RequestAsync<T>(string what, Task<T> query, T none, T? before, List<string> missing)
+    /// <param name="empty">The result if the cluster does not support the request.</param>
+    /// <param name="previous">The result of the last run, kept if this user is refused; null if there was no earlier run.</param>
+    private static async Task<T> RequestAsync<T>(string what, Task<T> query, T empty, T? previous, List<string> missing)
         where T : class
     {
         try
@@ -522,22 +616,25 @@ public sealed class ClusterBackup(MilenaClient client, IBackupStore store)
         }
         catch (ClientException e) when (e.Code is ErrorCode.SecurityDisabled or ErrorCode.UnsupportedVersion)
         {
-            return none;
+            return empty;
         }
         catch (ClientException e) when (e.Code == ErrorCode.ClusterAuthorizationFailed)
         {
-            missing.Add(
-                before is null
-                    ? $"The {what} are not in the backup: this user may not read them."
-                    : $"The {what} in the backup are those of an earlier run: this user may not read them.");
-            return before ?? none;
+            if (previous is null)
+            {
+                missing.Add($"The {what} are not in the backup: this user may not read them.");
+                return empty;
+            }
+
+            missing.Add($"The {what} in the backup are those of an earlier run: this user may not read them.");
+            return previous;
         }
     }
 
     /// <summary>The offset range of a partition that this run copies.</summary>
     /// <param name="Files">What earlier runs have copied.</param>
     /// <param name="IsFromStart">Whether the topic is copied from its beginning, in place of what earlier runs have copied.</param>
-    private sealed record Stretch(
+    private sealed record CopyRange(
         TopicDescription Topic,
         IReadOnlyDictionary<string, string> Settings,
         int Partition,

@@ -81,30 +81,20 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
                 $"None of the {manifest.Topics.Count} topics in {store.Name} is to be restored. Look at the names that were asked for.");
         }
 
-        var files = topics
-            .SelectMany(topic =>
-                topic.Partitions.SelectMany((partition, number) => partition.Files.Select(file => (Name: NameOf(topic, number, file), File: file))))
-            .ToList();
-        var done = 0L;
-        var total = files.Sum(file => file.File.Bytes) * (options.CheckOnly ? 1 : 2);
-        await Parallel.ForEachAsync(
-            files, new ParallelOptions { MaxDegreeOfParallelism = PartitionsAtOnce, CancellationToken = cancellation }, async (file, stop) =>
+        var files = ListFiles(topics).ToList();
+        var readsPerFile = options.CheckOnly ? 1 : 2;
+        var totalBytes = files.Sum(file => file.File.Bytes) * readsPerFile;
+        var bytesDone = 0L;
+        await Parallel.ForEachAsync(files, CreateParallelOptions(cancellation), async (file, stop) =>
         {
             await CheckAsync(file.Name, file.File, stop).ConfigureAwait(false);
-            Written(file.File.Bytes);
+            ReportProgress(file.File.Bytes);
         }).ConfigureAwait(false);
 
         var notes = new List<string>();
-        var keyTopics = new KeyTopicRestore(client, options, notes);
-        var existing = await FindExistingAsync(topics, options.Append, keyTopics, cancellation).ConfigureAwait(false);
-        var brokers = (await _admin.DescribeClusterAsync(cancellation: cancellation).ConfigureAwait(false)).Brokers.Count;
-        var created = topics.Where(topic => !existing.ContainsKey(topic.Name))
-            .ToDictionary(topic => topic.Name, topic => ToCreate(topic, options.Settings, brokers, notes));
-        (await _admin.CreateTopicsAsync(created.Values, validateOnly: true, cancellation).ConfigureAwait(false)).ThrowIfFailed();
-        var unfinished = (await FindUnfinishedAsync(topics.Where(topic => existing.ContainsKey(topic.Name)), notes, cancellation)
-            .ConfigureAwait(false)).ConvertAll(topic => ToCreate(topic, options.Settings, brokers, notes));
+        var plan = await PlanRestoreAsync(topics, options, notes, cancellation).ConfigureAwait(false);
         var groups = new GroupRestore(_admin, notes);
-        var restored = 0;
+        var restoredGroups = 0;
         var records = topics.Sum(topic => topic.Partitions.Sum(partition => partition.Records));
         if (options.CheckOnly)
         {
@@ -115,39 +105,15 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             if (!options.TopicsOnly)
             {
                 // Restore the settings before the records. Without the cluster-wide retention, old records could be deleted during the restore.
-                await ClusterSettings.RestoreAsync(_admin, manifest.Settings ?? [], brokers, notes, cancellation).ConfigureAwait(false);
+                await ClusterSettings.RestoreAsync(_admin, manifest.Settings ?? [], plan.BrokerCount, notes, cancellation).ConfigureAwait(false);
             }
 
-            // Kafka before 3.6 does not know these limits.
-            var hasLimits = (await _admin.CreateTopicsAsync(
-                created.Values.Select(topic => Receiving(topic, AnyTime, keyTopics)), validateOnly: true, cancellation).ConfigureAwait(false))
-                .Errors.Count == 0;
-            var limits = hasLimits ? AnyTime : [];
-            (await _admin.CreateTopicsAsync(created.Values.Select(topic => Receiving(topic, limits, keyTopics)), cancellation: cancellation)
-                .ConfigureAwait(false)).ThrowIfFailed();
+            var timestampLimits = await CreateTopicsAsync(plan, cancellation).ConfigureAwait(false);
             await using var producer = client.CreateProducer(Producing);
-            var partitions = topics.SelectMany(topic => topic.Partitions.Select((_, partition) => (topic, partition)));
-            await Parallel.ForEachAsync(
-                partitions, new ParallelOptions { MaxDegreeOfParallelism = PartitionsAtOnce, CancellationToken = cancellation },
-                async (partition, stop) =>
-            {
-                var (topic, number) = partition;
-                var end = existing.TryGetValue(topic.Name, out var ends) ? ends[number].Offset ?? 0 : 0;
-                var batches = ReadAsync(topic, number, Written, stop);
-                if (keyTopics.KeepsOffsets(topic.Name))
-                {
-                    var leftOut = await keyTopics.WriteAsync(topic, number, end, batches, groups, stop).ConfigureAwait(false);
-                    Interlocked.Add(ref records, -leftOut);
-                }
-                else
-                {
-                    await WriteAsync(producer, topic, number, end, batches, groups, stop).ConfigureAwait(false);
-                }
-            }).ConfigureAwait(false);
-            var settled = created.Values.Concat(unfinished)
-                .ToDictionary(topic => ConfigResource.Topic(topic.Name), topic => SettingsBehind(topic, limits, keyTopics));
-            (await _admin.AlterConfigsAsync(settled, cancellation: cancellation).ConfigureAwait(false)).ThrowIfFailed();
-            restored = await groups.CommitAsync(cancellation).ConfigureAwait(false);
+            var skippedRecords = await WriteRecordsAsync(plan, producer, groups, ReportProgress, cancellation).ConfigureAwait(false);
+            records -= skippedRecords;
+            await ApplyFinalSettingsAsync(plan, timestampLimits, cancellation).ConfigureAwait(false);
+            restoredGroups = await groups.CommitAsync(cancellation).ConfigureAwait(false);
             if (!options.TopicsOnly)
             {
                 await AllowAsync(manifest, notes, cancellation).ConfigureAwait(false);
@@ -159,15 +125,91 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             notes.AddRange(manifest.Missing);
         }
 
-        return new RestoreResult(topics.Count, records, restored, notes);
+        return new RestoreResult(topics.Count, records, restoredGroups, notes);
 
-        void Written(long bytes)
+        void ReportProgress(long bytes)
         {
             lock (files)
             {
-                progress?.Invoke(done += bytes, total);
+                bytesDone += bytes;
+                progress?.Invoke(bytesDone, totalBytes);
             }
         }
+    }
+
+    private static IEnumerable<(string Name, BackupFile File)> ListFiles(List<BackupTopic> topics) =>
+        from topic in topics
+        from partition in topic.Partitions.Index()
+        from file in partition.Item.Files
+        select (NameOf(topic, partition.Index, file), file);
+
+    private static ParallelOptions CreateParallelOptions(CancellationToken cancellation) =>
+        new() { MaxDegreeOfParallelism = PartitionsAtOnce, CancellationToken = cancellation };
+
+    /// <summary>Checks that the cluster can take the topics, without changing it.</summary>
+    private async Task<RestorePlan> PlanRestoreAsync(
+        List<BackupTopic> topics, RestoreOptions options, List<string> notes, CancellationToken cancellation)
+    {
+        var keyTopics = new KeyTopicRestore(client, options, notes);
+        var existing = await FindExistingAsync(topics, options.Append, keyTopics, cancellation).ConfigureAwait(false);
+        var cluster = await _admin.DescribeClusterAsync(cancellation: cancellation).ConfigureAwait(false);
+        var brokerCount = cluster.Brokers.Count;
+
+        var newTopics = topics.Where(topic => !existing.ContainsKey(topic.Name))
+            .ToDictionary(topic => topic.Name, topic => ToCreate(topic, options.Settings, brokerCount, notes));
+        var validation = await _admin.CreateTopicsAsync(newTopics.Values, validateOnly: true, cancellation).ConfigureAwait(false);
+        validation.ThrowIfFailed();
+
+        var existingTopics = topics.Where(topic => existing.ContainsKey(topic.Name));
+        var unfinished = await FindUnfinishedAsync(existingTopics, notes, cancellation).ConfigureAwait(false);
+        var unfinishedTopics = unfinished.ConvertAll(topic => ToCreate(topic, options.Settings, brokerCount, notes));
+        return new RestorePlan(topics, existing, newTopics.Values, unfinishedTopics, keyTopics, brokerCount);
+    }
+
+    /// <summary>Creates the missing topics with temporary settings.</summary>
+    /// <returns>The timestamp limits among these settings. Kafka before 3.6 does not know them, and gets none.</returns>
+    private async Task<KeyValuePair<string, string>[]> CreateTopicsAsync(RestorePlan plan, CancellationToken cancellation)
+    {
+        var probeTopics = plan.NewTopics.Select(topic => Receiving(topic, AnyTime, plan.KeyTopics));
+        var probe = await _admin.CreateTopicsAsync(probeTopics, validateOnly: true, cancellation).ConfigureAwait(false);
+        var limits = probe.Errors.Count == 0 ? AnyTime : [];
+
+        var topics = plan.NewTopics.Select(topic => Receiving(topic, limits, plan.KeyTopics));
+        var results = await _admin.CreateTopicsAsync(topics, cancellation: cancellation).ConfigureAwait(false);
+        results.ThrowIfFailed();
+        return limits;
+    }
+
+    /// <returns>How many records of topics with a key index were left out.</returns>
+    private async Task<long> WriteRecordsAsync(
+        RestorePlan plan, Producer producer, GroupRestore groups, Action<long> reportProgress, CancellationToken cancellation)
+    {
+        var skippedRecords = 0L;
+        var partitions = plan.Topics.SelectMany(topic => topic.Partitions.Select((_, partition) => (topic, partition)));
+        await Parallel.ForEachAsync(partitions, CreateParallelOptions(cancellation), async (partition, stop) =>
+        {
+            var (topic, number) = partition;
+            var end = plan.ExistingEndOffsets.GetValueOrDefault(topic.Name)?[number].Offset ?? 0;
+            var batches = ReadAsync(topic, number, reportProgress, stop);
+            if (plan.KeyTopics.KeepsOffsets(topic.Name))
+            {
+                var skipped = await plan.KeyTopics.WriteAsync(topic, number, end, batches, groups, stop).ConfigureAwait(false);
+                Interlocked.Add(ref skippedRecords, skipped);
+            }
+            else
+            {
+                await WriteAsync(producer, topic, number, end, batches, groups, stop).ConfigureAwait(false);
+            }
+        }).ConfigureAwait(false);
+        return skippedRecords;
+    }
+
+    private async Task ApplyFinalSettingsAsync(RestorePlan plan, KeyValuePair<string, string>[] limits, CancellationToken cancellation)
+    {
+        var changes = plan.NewTopics.Concat(plan.UnfinishedTopics)
+            .ToDictionary(topic => ConfigResource.Topic(topic.Name), topic => SettingsBehind(topic, limits, plan.KeyTopics));
+        var results = await _admin.AlterConfigsAsync(changes, cancellation: cancellation).ConfigureAwait(false);
+        results.ThrowIfFailed();
     }
 
     private async Task CheckAsync(string name, BackupFile expected, CancellationToken cancellation)
@@ -179,9 +221,16 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             await using var file = store.OpenRead(name, expected.Bytes);
             using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
             var bytes = 0L;
-            for (int read; (read = await file.ReadAsync(buffer, cancellation).ConfigureAwait(false)) > 0; bytes += read)
+            while (true)
             {
+                var read = await file.ReadAsync(buffer, cancellation).ConfigureAwait(false);
+                if (read <= 0)
+                {
+                    break;
+                }
+
                 hash.AppendData(buffer, 0, read);
+                bytes += read;
             }
 
             if (bytes != expected.Bytes)
@@ -215,7 +264,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         var names = (await _admin.ListTopicsAsync(cancellation: cancellation).ConfigureAwait(false)).Select(topic => topic.Name).ToHashSet();
         names.IntersectWith(topics.Select(topic => topic.Name));
         var existing = new Dictionary<string, IReadOnlyDictionary<int, FoundOffset>>();
-        var filled = new List<string>();
+        var topicsWithRecords = new List<string>();
         foreach (var topic in topics.Where(topic => names.Contains(topic.Name)))
         {
             var starts = await _admin.ListOffsetsAsync(topic.Name, OffsetSpec.Earliest, cancellation: cancellation).ConfigureAwait(false);
@@ -230,19 +279,19 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
 
             if (ends.Any(end => end.Value.Offset > starts[end.Key].Offset))
             {
-                filled.Add(topic.Name);
+                topicsWithRecords.Add(topic.Name);
             }
         }
 
         foreach (var topic in topics)
         {
-            await keyTopics.PlanAsync(topic, existing.GetValueOrDefault(topic.Name), filled.Contains(topic.Name), cancellation)
+            await keyTopics.PlanAsync(topic, existing.GetValueOrDefault(topic.Name), topicsWithRecords.Contains(topic.Name), cancellation)
                 .ConfigureAwait(false);
         }
 
-        if (!append && filled.Count != 0)
+        if (!append && topicsWithRecords.Count != 0)
         {
-            throw new BackupException($"These topics have records already: {string.Join(", ", filled)}. Nothing was changed.");
+            throw new BackupException($"These topics have records already: {string.Join(", ", topicsWithRecords)}. Nothing was changed.");
         }
 
         return existing;
@@ -263,10 +312,10 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
     }
 
     /// <summary>The topic with its final settings.</summary>
-    private static NewTopic ToCreate(BackupTopic topic, IReadOnlyDictionary<string, string> others, int brokers, List<string> notes)
+    private static NewTopic ToCreate(BackupTopic topic, IReadOnlyDictionary<string, string> overrides, int brokerCount, List<string> notes)
     {
-        var settings = topic.Settings.Where(setting => !others.ContainsKey(setting.Key)).Concat(others).ToDictionary();
-        var replicas = Math.Min(topic.Replicas, brokers);
+        var settings = topic.Settings.Where(setting => !overrides.ContainsKey(setting.Key)).Concat(overrides).ToDictionary();
+        var replicas = Math.Min(topic.Replicas, brokerCount);
         if (replicas < topic.Replicas)
         {
             notes.Add($"{topic.Name} has {replicas} in place of {topic.Replicas} replicas, since the cluster has no more brokers.");
@@ -288,7 +337,7 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
                 .ToDictionary()
         };
 
-    /// <summary>Only a producer is refused by a topic that takes conditional appends alone.</summary>
+    /// <summary>A conditional-only topic rejects producers, but not the requests that restore records with their offsets.</summary>
     private static bool IsSetLast(string setting, bool keepsOffsets) =>
         SetLast.Contains(setting) || (setting == KeyIndexes.ConditionalOnlySetting && !keepsOffsets);
 
@@ -302,20 +351,15 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         var changes = topic.Configs!.Where(setting => IsSetLast(setting.Key, keyTopics.KeepsOffsets(topic.Name)))
             .Select(setting => ConfigChange.Set(setting.Key, setting.Value))
             .ToList();
-        return
-        [
-            .. changes,
-            .. limits.Concat(Pausing(topic)).Select(limit => limit.Key)
-                .Concat([TimestampType, LargestBatch])
-                .Where(name => !topic.Configs!.ContainsKey(name))
-                .Select(ConfigChange.Reset)
-        ];
+        var temporaryNames = limits.Concat(Pausing(topic)).Select(setting => setting.Key).Concat([TimestampType, LargestBatch]);
+        var resets = temporaryNames.Where(name => !topic.Configs!.ContainsKey(name)).Select(ConfigChange.Reset);
+        return [.. changes, .. resets];
     }
 
     /// <summary>The records of a partition, batch by batch.</summary>
-    /// <param name="done">Gets the size of each file after its last batch.</param>
+    /// <param name="reportProgress">Gets the size of each file after its last batch.</param>
     private async IAsyncEnumerable<List<ConsumedRecord<byte[], byte[]>>> ReadAsync(
-        BackupTopic topic, int number, Action<long> done, [EnumeratorCancellation] CancellationToken cancellation)
+        BackupTopic topic, int number, Action<long> reportProgress, [EnumeratorCancellation] CancellationToken cancellation)
     {
         foreach (var file in topic.Partitions[number].Files)
         {
@@ -323,12 +367,15 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
             await using var stream = store.OpenRead(name, file.Bytes);
             await foreach (var batch in LogFile.ReadAsync(stream, () => file.Bytes, cancellation).ConfigureAwait(false))
             {
-                yield return batch.Problem is null
-                    ? LogFile.RecordsOf(batch, topic.Name, number)
-                    : throw new BackupException($"{store.PathOf(name)} is damaged at byte {batch.Position}: {batch.Problem}");
+                if (batch.Problem is not null)
+                {
+                    throw new BackupException($"{store.PathOf(name)} is damaged at byte {batch.Position}: {batch.Problem}");
+                }
+
+                yield return LogFile.RecordsOf(batch, topic.Name, number);
             }
 
-            done(file.Bytes);
+            reportProgress(file.Bytes);
         }
     }
 
@@ -340,42 +387,50 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
         GroupRestore groups, CancellationToken cancellation)
     {
         var partition = topic.Partitions[number];
-        var waiting = new Queue<GroupPlace>(partition.Places.OrderBy(group => group.Offset));
-        var found = new List<(GroupPlace Group, Task<RecordPosition> Next)>();
-        var left = partition.Records;
-        var last = default(Task<RecordPosition>);
+        var pendingGroups = new Queue<GroupPlace>(partition.Places.OrderBy(group => group.Offset));
+        var resumePositions = new List<(GroupPlace Group, Task<RecordPosition> Next)>();
+        var recordsLeft = partition.Records;
+        var lastSend = default(Task<RecordPosition>);
         await foreach (var records in batches.WithCancellation(cancellation).ConfigureAwait(false))
         {
             foreach (var record in records)
             {
-                left--;
-                if (left > 0 && !(waiting.TryPeek(out var next) && next.Offset <= record.Offset))
+                recordsLeft--;
+
+                // The new offset is needed only for the last record, and for those at which a group resumes.
+                var isResumePoint = pendingGroups.TryPeek(out var next) && next.Offset <= record.Offset;
+                if (recordsLeft > 0 && !isResumePoint)
                 {
                     await producer.PostAsync(topic.Name, record.Key, record.Value, record.Headers, number, record.Timestamp, cancellation)
                         .ConfigureAwait(false);
                     continue;
                 }
 
-                last = producer.SendAsync(topic.Name, record.Key, record.Value, record.Headers, number, record.Timestamp, cancellation).AsTask();
-                while (waiting.TryPeek(out next) && next.Offset <= record.Offset)
+                lastSend = producer.SendAsync(topic.Name, record.Key, record.Value, record.Headers, number, record.Timestamp, cancellation).AsTask();
+                while (pendingGroups.TryPeek(out next) && next.Offset <= record.Offset)
                 {
-                    found.Add((waiting.Dequeue(), last));
+                    resumePositions.Add((pendingGroups.Dequeue(), lastSend));
                 }
             }
         }
 
         await producer.FlushAsync(cancellation).ConfigureAwait(false);
-        var restored = new TopicPartition(topic.Name, number);
-        foreach (var (group, next) in found)
+        var topicPartition = new TopicPartition(topic.Name, number);
+        foreach (var (group, next) in resumePositions)
         {
-            groups.Add(group, restored, (await next.ConfigureAwait(false)).Offset);
+            groups.Add(group, topicPartition, (await next.ConfigureAwait(false)).Offset);
+        }
+
+        if (lastSend is not null)
+        {
+            var lastPosition = await lastSend.ConfigureAwait(false);
+            end = lastPosition.Offset + 1;
         }
 
         // The remaining groups had read all records, and continue at the end.
-        end = last is not null ? (await last.ConfigureAwait(false)).Offset + 1 : end;
-        foreach (var group in waiting)
+        foreach (var group in pendingGroups)
         {
-            groups.Add(group, restored, end);
+            groups.Add(group, topicPartition, end);
         }
     }
 
@@ -395,4 +450,15 @@ public sealed class ClusterRestore(MilenaClient client, IBackupStore store)
                 cancellation: cancellation).ConfigureAwait(false);
         }
     }
+
+    /// <param name="ExistingEndOffsets">The end offsets of the topics that the cluster has already.</param>
+    /// <param name="NewTopics">The topics to create, with their final settings.</param>
+    /// <param name="UnfinishedTopics">The topics that an interrupted restore has created, with their final settings.</param>
+    private sealed record RestorePlan(
+        List<BackupTopic> Topics,
+        Dictionary<string, IReadOnlyDictionary<int, FoundOffset>> ExistingEndOffsets,
+        IReadOnlyCollection<NewTopic> NewTopics,
+        List<NewTopic> UnfinishedTopics,
+        KeyTopicRestore KeyTopics,
+        int BrokerCount);
 }

@@ -11,36 +11,44 @@ internal static class ClusterSettings
     public static async Task<IReadOnlyList<BackupSettings>> ReadAsync(
         AdminClient admin, IEnumerable<BackupSettings> before, List<string> missing, CancellationToken cancellation)
     {
-        var known = before.ToDictionary(settings => new ConfigResource(settings.Type, settings.Name));
+        var savedSettings = before.ToDictionary(settings => new ConfigResource(settings.Type, settings.Name));
         var groups = await admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false);
         // Also ask for the resources of earlier runs: groups that this user may not see are not listed.
-        var resources = groups.Select(group => ConfigResource.Group(group.Id)).Append(ConfigResource.AllBrokers).Union(known.Keys);
+        var resources = groups.Select(group => ConfigResource.Group(group.Id)).Append(ConfigResource.AllBrokers).Union(savedSettings.Keys);
         var described = await admin.DescribeConfigsAsync(resources, cancellation: cancellation).ConfigureAwait(false);
-        var kept = described.Errors.Where(error => known.ContainsKey(error.Key)).ToList();
-        missing.AddRange(kept.Select(error => $"The settings of {error.Key} in the backup are those of an earlier run: {error.Value.Message}"));
+        var errorsOfSaved = described.Errors.Where(error => savedSettings.ContainsKey(error.Key)).ToList();
+        missing.AddRange(errorsOfSaved.Select(error => $"The settings of {error.Key} in the backup are those of an earlier run: {error.Value.Message}"));
         // Older brokers know no settings of groups.
         missing.AddRange(
-            described.Errors.Except(kept)
+            described.Errors.Except(errorsOfSaved)
                 .Where(error => error.Value.Code is not (ErrorCode.InvalidRequest or ErrorCode.UnsupportedVersion))
                 .Select(error => error.Value.Message)
                 .Distinct());
-        var found = kept.ConvertAll(error => known[error.Key]);
+        var result = errorsOfSaved.ConvertAll(error => savedSettings[error.Key]);
         foreach (var (resource, settings) in described.Values.OrderBy(pair => pair.Key.Name, StringComparer.Ordinal))
         {
-            var own = settings.Values.Where(setting => setting.Source is ConfigSource.AllBrokers or ConfigSource.Group)
-                .OrderBy(setting => setting.Name, StringComparer.Ordinal)
-                .ToLookup(setting => setting.IsSensitive);
-            missing.AddRange(
-                own[true].Select(setting => $"The setting {setting.Name} of {resource} is not in the backup, since brokers do not tell secrets."));
-            if (own[false].Any())
+            var ownSettings = settings.Values.Where(setting => setting.Source is ConfigSource.AllBrokers or ConfigSource.Group)
+                .OrderBy(setting => setting.Name, StringComparer.Ordinal);
+            var values = new Dictionary<string, string>();
+            foreach (var setting in ownSettings)
             {
-                found.Add(
-                    new BackupSettings(
-                        resource.Type, resource.Name, own[false].ToDictionary(setting => setting.Name, setting => setting.Value ?? "")));
+                if (setting.IsSensitive)
+                {
+                    missing.Add($"The setting {setting.Name} of {resource} is not in the backup, since brokers do not tell secrets.");
+                }
+                else
+                {
+                    values.Add(setting.Name, setting.Value ?? "");
+                }
+            }
+
+            if (values.Count > 0)
+            {
+                result.Add(new BackupSettings(resource.Type, resource.Name, values));
             }
         }
 
-        return found;
+        return result;
     }
 
     /// <param name="brokers">The number of brokers in the cluster.</param>
@@ -48,17 +56,18 @@ internal static class ClusterSettings
     public static async Task RestoreAsync(
         AdminClient admin, IEnumerable<BackupSettings> all, int brokers, List<string> notes, CancellationToken cancellation)
     {
-        var changes = all.ToDictionary(
-            settings => new ConfigResource(settings.Type, settings.Name),
-            settings =>
-                (IReadOnlyCollection<ConfigChange>)[
-                    .. settings.Settings.Select(setting => ConfigChange.Set(setting.Key, Attainable(setting.Key, setting.Value, brokers)))
-                ]);
+        var changes = all.ToDictionary(settings => new ConfigResource(settings.Type, settings.Name), ToConfigChanges);
         var results = await admin.AlterConfigsAsync(changes, cancellation: cancellation).ConfigureAwait(false);
         notes.AddRange(results.Errors.Values.Select(error => error.Message));
+
+        IReadOnlyCollection<ConfigChange> ToConfigChanges(BackupSettings saved) =>
+            [.. saved.Settings.Select(setting => ConfigChange.Set(setting.Key, Attainable(setting.Key, setting.Value, brokers)))];
     }
 
     /// <summary>Caps <c>min.insync.replicas</c> at the number of replicas. With a higher value, producers could not write.</summary>
-    public static string Attainable(string setting, string value, int replicas) =>
-        setting == "min.insync.replicas" && int.TryParse(value, out var number) && number > replicas ? $"{replicas}" : value;
+    public static string Attainable(string setting, string value, int replicas)
+    {
+        var isTooHigh = setting == "min.insync.replicas" && int.TryParse(value, out var number) && number > replicas;
+        return isTooHigh ? $"{replicas}" : value;
+    }
 }

@@ -6,6 +6,8 @@ namespace Milena.Operations.Backup;
 /// <summary>A backup in a folder.</summary>
 public sealed class FolderStore(string folder) : IBackupStore
 {
+    private const int ReadBufferBytes = 1 << 20;
+
     private readonly ConcurrentDictionary<string, bool> _writtenFolders = new();
 
     public string Name => folder;
@@ -27,10 +29,16 @@ public sealed class FolderStore(string folder) : IBackupStore
 
     public int NumberOf(int copies) => copies;
 
-    public async Task<byte[]?> FindManifestAsync(CancellationToken cancellation) =>
-        File.Exists(PathOf(BackupManifest.FileName))
-            ? await File.ReadAllBytesAsync(PathOf(BackupManifest.FileName), cancellation).ConfigureAwait(false)
-            : null;
+    public async Task<byte[]?> FindManifestAsync(CancellationToken cancellation)
+    {
+        var path = PathOf(BackupManifest.FileName);
+        if (!File.Exists(path))
+        {
+            return null;
+        }
+
+        return await File.ReadAllBytesAsync(path, cancellation).ConfigureAwait(false);
+    }
 
     public async Task ReplaceManifestAsync(byte[] text, CancellationToken cancellation)
     {
@@ -65,7 +73,8 @@ public sealed class FolderStore(string folder) : IBackupStore
         return new FileOfFolder(new FileStream(path, FileMode.Create));
     }
 
-    public Stream OpenRead(string file, long bytes) => new FileStream(PathOf(file), FileMode.Open, FileAccess.Read, FileShare.Read, 1 << 20);
+    public Stream OpenRead(string file, long bytes) =>
+        new FileStream(PathOf(file), FileMode.Open, FileAccess.Read, FileShare.Read, ReadBufferBytes);
 
     /// <returns>Always empty: the next run overwrites such files.</returns>
     public Task<IReadOnlyCollection<string>> FindLeftoversAsync(IReadOnlySet<string> current, CancellationToken cancellation) =>

@@ -17,7 +17,8 @@ internal sealed class GroupRestore(AdminClient admin, List<string> notes)
         {
             if (!_groups.TryGetValue((group.Id, group.IsShare), out var offsets))
             {
-                _groups[(group.Id, group.IsShare)] = offsets = [];
+                offsets = [];
+                _groups[(group.Id, group.IsShare)] = offsets;
             }
 
             offsets[partition] = new CommittedOffset(offset, group.Note);
@@ -27,73 +28,90 @@ internal sealed class GroupRestore(AdminClient admin, List<string> notes)
     /// <summary>Warns early about groups with members. They refuse offsets, which would otherwise show only at the end of the restore.</summary>
     public async Task WarnOfMembersAsync(IEnumerable<BackupTopic> topics, CancellationToken cancellation)
     {
-        var wanted = topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.Places).Select(group => group.Id).ToHashSet();
-        var inUse = (await admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false))
-            .Where(group => wanted.Contains(group.Id) && group.State is not ("Empty" or "Dead"));
+        var savedGroups = topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.Places).Select(group => group.Id).ToHashSet();
+        var activeGroups = (await admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false))
+            .Where(group => savedGroups.Contains(group.Id) && group.State is not ("Empty" or "Dead"));
         notes.AddRange(
-            inUse.Select(
+            activeGroups.Select(
                 group => $"The group '{group.Id}' has members in this cluster: stop them before restoring, or it does not go on where it was."));
     }
 
     /// <returns>How many groups were restored.</returns>
     public async Task<int> CommitAsync(CancellationToken cancellation)
     {
-        var groups = _groups.Keys.ToLookup(group => group.IsShare, group => group.Id);
+        var consumerGroups = _groups.Keys.Where(group => !group.IsShare).Select(group => group.Id).ToList();
+        var shareGroups = _groups.Keys.Where(group => group.IsShare).Select(group => group.Id).ToList();
+        var restoredConsumerGroups = await CommitConsumerGroupsAsync(consumerGroups, cancellation).ConfigureAwait(false);
+        var restoredShareGroups = await CommitShareGroupsAsync(shareGroups, cancellation).ConfigureAwait(false);
+        return restoredConsumerGroups + restoredShareGroups;
+    }
+
+    private async Task<int> CommitConsumerGroupsAsync(List<string> groups, CancellationToken cancellation)
+    {
         var restored = 0;
-        var before = await admin.ListGroupOffsetsAsync(groups[false], cancellation: cancellation).ConfigureAwait(false);
-        foreach (var group in groups[false])
+        var existing = await admin.ListGroupOffsetsAsync(groups, cancellation: cancellation).ConfigureAwait(false);
+        foreach (var group in groups)
         {
-            if (before.Errors.TryGetValue(group, out var unknown) && unknown.Code != ErrorCode.GroupIdNotFound)
+            if (existing.Errors.TryGetValue(group, out var error) && error.Code != ErrorCode.GroupIdNotFound)
             {
                 // Skip the group: it may have offsets in this cluster, which must not be replaced.
-                notes.Add($"The group '{group}' does not go on where it was: {unknown.Message}");
+                notes.Add($"The group '{group}' does not go on where it was: {error.Message}");
                 continue;
             }
 
-            restored += await CommitAsync(
-                (group, false),
-                before.Values.GetValueOrDefault(group),
-                unread => admin.AlterGroupOffsetsAsync(group, unread, cancellation)).ConfigureAwait(false)
-                ? 1
-                : 0;
-        }
-
-        var shared = await admin.ListShareOffsetsAsync(groups[true], cancellation).ConfigureAwait(false);
-        foreach (var group in groups[true])
-        {
-            if (shared.Errors.TryGetValue(group, out var unknown) && unknown.Code != ErrorCode.GroupIdNotFound)
+            var isRestored = await TryCommitGroupAsync(
+                (group, IsShare: false),
+                existing.Values.GetValueOrDefault(group),
+                offsets => admin.AlterGroupOffsetsAsync(group, offsets, cancellation)).ConfigureAwait(false);
+            if (isRestored)
             {
-                notes.Add($"The share group '{group}' does not go on where it was: {unknown.Message}");
-                continue;
+                restored++;
             }
-
-            restored += await CommitAsync(
-                (group, true),
-                shared.Values.GetValueOrDefault(group),
-                unread =>
-                    admin.AlterShareOffsetsAsync(group, unread.ToDictionary(pair => pair.Key, pair => pair.Value.Offset), cancellation))
-                        .ConfigureAwait(false)
-                        ? 1
-                        : 0;
         }
 
         return restored;
     }
 
-    private async Task<bool> CommitAsync(
+    private async Task<int> CommitShareGroupsAsync(List<string> groups, CancellationToken cancellation)
+    {
+        var restored = 0;
+        var existing = await admin.ListShareOffsetsAsync(groups, cancellation).ConfigureAwait(false);
+        foreach (var group in groups)
+        {
+            if (existing.Errors.TryGetValue(group, out var error) && error.Code != ErrorCode.GroupIdNotFound)
+            {
+                notes.Add($"The share group '{group}' does not go on where it was: {error.Message}");
+                continue;
+            }
+
+            var isRestored = await TryCommitGroupAsync(
+                (group, IsShare: true),
+                existing.Values.GetValueOrDefault(group),
+                offsets => admin.AlterShareOffsetsAsync(group, offsets.ToDictionary(pair => pair.Key, pair => pair.Value.Offset), cancellation))
+                .ConfigureAwait(false);
+            if (isRestored)
+            {
+                restored++;
+            }
+        }
+
+        return restored;
+    }
+
+    private async Task<bool> TryCommitGroupAsync(
         (string Id, bool IsShare) group,
-        IReadOnlyDictionary<TopicPartition, CommittedOffset>? before,
+        IReadOnlyDictionary<TopicPartition, CommittedOffset>? existingOffsets,
         Func<Dictionary<TopicPartition, CommittedOffset>, Task<Results<TopicPartition>>> alter)
     {
         // Keep the offsets that the group already has in this cluster. Replacing them would make it skip unread records.
-        var unread = _groups[group].Where(pair => before?.ContainsKey(pair.Key) is not true).ToDictionary();
-        if (unread.Count == 0)
+        var newOffsets = _groups[group].Where(pair => existingOffsets?.ContainsKey(pair.Key) is not true).ToDictionary();
+        if (newOffsets.Count == 0)
         {
             notes.Add($"The group '{group.Id}' keeps the offsets that it has in this cluster.");
             return false;
         }
 
-        var results = await alter(unread).ConfigureAwait(false);
+        var results = await alter(newOffsets).ConfigureAwait(false);
         if (results.Errors.Count > 0)
         {
             notes.Add($"The group '{group.Id}' does not go on where it was: {results.Errors.Values.First().Message}");

@@ -29,27 +29,39 @@ internal sealed class KeyTopicRestore(MilenaClient client, RestoreOptions option
             return;
         }
 
-        var settings = ends is null
-            ? null
-            : await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic.Name), cancellation).ConfigureAwait(false);
-        var index = settings is null
-            ? options.Settings.GetValueOrDefault(KeyIndexes.Setting, "true")
-            : settings.GetValueOrDefault(KeyIndexes.Setting)?.Value;
-        if (!IsTrue(index))
+        IReadOnlyDictionary<string, ConfigEntry>? existingSettings = null;
+        string? indexSetting;
+        if (ends is null)
+        {
+            indexSetting = options.Settings.GetValueOrDefault(KeyIndexes.Setting, "true");
+        }
+        else
+        {
+            existingSettings = await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic.Name), cancellation).ConfigureAwait(false);
+            indexSetting = existingSettings.GetValueOrDefault(KeyIndexes.Setting)?.Value;
+        }
+
+        if (!IsTrue(indexSetting))
         {
             notes.Add($"The topic '{topic.Name}' has no key index here, so its records get new offsets. Discard stored versions of its keys.");
             return;
         }
 
-        if (ends is not null && (FindConflict(topic, ends) ?? (hasRecords ? "it has records already" : null)) is { } conflict)
+        if (ends is not null && FindConflict(topic, ends, hasRecords) is { } conflict)
         {
             throw new BackupException(
                 $"The topic '{topic.Name}' has a key index, so its records must keep their partitions and offsets, but {conflict}. "
                     + "Nothing was changed. Delete the topic, and restore again.");
         }
 
-        _batchBytes[topic.Name] =
-            settings is null ? BatchBytes : Math.Min(BatchBytes, int.Parse(settings[LargestBatch].Value!, CultureInfo.InvariantCulture));
+        var batchBytes = BatchBytes;
+        if (existingSettings is not null)
+        {
+            var topicLimit = int.Parse(existingSettings[LargestBatch].Value!, CultureInfo.InvariantCulture);
+            batchBytes = Math.Min(batchBytes, topicLimit);
+        }
+
+        _batchBytes[topic.Name] = batchBytes;
         if (topic.Partitions.Any(partition => partition.Files.Any(file => file.First < StartOf(partition))))
         {
             notes.Add(
@@ -95,14 +107,34 @@ internal sealed class KeyTopicRestore(MilenaClient client, RestoreOptions option
     /// <summary>The log start offset to restore. The offset before it is the version of all keys without records.</summary>
     private long StartOf(BackupPartition partition)
     {
-        var first = partition.Files is [var file, ..] ? file.First : partition.Start ?? partition.End;
-        return options.IncludeDeleted ? first : partition.Start ?? first;
+        if (partition.Files is not [var firstFile, ..])
+        {
+            return partition.Start ?? partition.End;
+        }
+
+        if (options.IncludeDeleted)
+        {
+            return firstFile.First;
+        }
+
+        return partition.Start ?? firstFile.First;
     }
 
-    private string? FindConflict(BackupTopic topic, IReadOnlyDictionary<int, FoundOffset> ends) =>
-        ends.Count != topic.Partitions.Count
-            ? $"it has {ends.Count} partitions, and {topic.Partitions.Count} in the backup"
-            : ends.Where(end => end.Value.Offset > StartOf(topic.Partitions[end.Key]))
-                .Select(end => $"its partition {end.Key} already ends at offset {end.Value.Offset}")
-                .FirstOrDefault();
+    private string? FindConflict(BackupTopic topic, IReadOnlyDictionary<int, FoundOffset> ends, bool hasRecords)
+    {
+        if (ends.Count != topic.Partitions.Count)
+        {
+            return $"it has {ends.Count} partitions, and {topic.Partitions.Count} in the backup";
+        }
+
+        foreach (var (partition, end) in ends)
+        {
+            if (end.Offset > StartOf(topic.Partitions[partition]))
+            {
+                return $"its partition {partition} already ends at offset {end.Offset}";
+            }
+        }
+
+        return hasRecords ? "it has records already" : null;
+    }
 }

@@ -49,7 +49,7 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
     {
         _lastTimestampMs = record.Timestamp.ToUnixTimeMilliseconds();
         var bytes = new RawRecord(record).Bytes + (OverheadBytes * (record.Headers.Count + 1L));
-        if (_batch is not null && (_batch.UncompressedBytes + bytes > maxBatchBytes || record.Offset - _batch.BaseOffset >= MaxOffsetsPerBatch))
+        if (_batch is not null && !HasRoomFor(_batch, record.Offset, bytes))
         {
             await FlushAsync(cancellation).ConfigureAwait(false);
         }
@@ -81,6 +81,9 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
         SkipToAsync(offset, _lastTimestampMs ?? _cluster.Options.Time.GetUtcNow().ToUnixTimeMilliseconds(), cancellation);
 
     public void Dispose() => _batch?.Dispose();
+
+    private bool HasRoomFor(RecordBatchBuilder batch, long offset, long bytes) =>
+        batch.UncompressedBytes + bytes <= maxBatchBytes && offset - batch.BaseOffset < MaxOffsetsPerBatch;
 
     /// <param name="timestampMs">For batches without records. A segment without any timestamp would hold retention up after each restart.</param>
     private async Task SkipToAsync(long offset, long timestampMs, CancellationToken cancellation)
@@ -126,7 +129,9 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
         }
 
         var (id, epoch, firstOffset) = _producer!.Value;
-        return (id, epoch, (int)((_next - firstOffset) & int.MaxValue));
+        // Sequences wrap around to 0 after int.MaxValue.
+        var sequence = (int)((_next - firstOffset) & int.MaxValue);
+        return (id, epoch, sequence);
 
         async Task InitProducerAsync()
         {
@@ -138,26 +143,31 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
         }
     }
 
-    private Task SendAsync(RestoreRecordsRequest request, CancellationToken cancellation) => RetryAsync(
-        async () =>
+    private Task SendAsync(RestoreRecordsRequest request, CancellationToken cancellation) =>
+        RetryAsync(() => SendToLeaderAsync(request, cancellation), cancellation);
+
+    private async Task SendToLeaderAsync(RestoreRecordsRequest request, CancellationToken cancellation)
+    {
+        var topic = await _cluster.ExistingTopicAsync(partition.Topic, cancellation).ConfigureAwait(false);
+        var leader = partition.Partition < topic.Partitions.Length ? topic.Partitions[partition.Partition].Leader : -1;
+        if (leader < 0)
         {
-            var topic = await _cluster.ExistingTopicAsync(partition.Topic, cancellation).ConfigureAwait(false);
-            var leader = partition.Partition < topic.Partitions.Length ? topic.Partitions[partition.Partition].Leader : -1;
-            ThrowIfFailed(leader < 0 ? ErrorCode.LeaderNotAvailable : ErrorCode.None, message: null);
-            request.TopicId = topic.Id;
-            request.PartitionIndex = partition.Partition;
-            request.TimeoutMs = (int)_cluster.Options.RequestTimeout.TotalMilliseconds;
-            using var response = await _cluster
-                .RequestAsync<RestoreRecordsResponse>(leader, ConnectionUse.Calls, ApiKey.RestoreRecords, request, cancellation)
-                .ConfigureAwait(false);
-            ThrowIfFailed(response.Message.ErrorCode, response.Message.ErrorMessage);
-        },
-        cancellation);
+            throw CreateRestoreError(ErrorCode.LeaderNotAvailable, message: null);
+        }
+
+        request.TopicId = topic.Id;
+        request.PartitionIndex = partition.Partition;
+        request.TimeoutMs = (int)_cluster.Options.RequestTimeout.TotalMilliseconds;
+        using var response = await _cluster
+            .RequestAsync<RestoreRecordsResponse>(leader, ConnectionUse.Calls, ApiKey.RestoreRecords, request, cancellation)
+            .ConfigureAwait(false);
+        ThrowIfFailed(response.Message.ErrorCode, response.Message.ErrorMessage);
+    }
 
     private async Task RetryAsync(Func<Task> send, CancellationToken cancellation)
     {
         var options = _cluster.Options;
-        var began = options.Time.GetTimestamp();
+        var startedAt = options.Time.GetTimestamp();
         for (var attempt = 1; ; attempt++)
         {
             try
@@ -172,7 +182,7 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
             }
             catch (Exception e) when (e is ClientException { IsRetriable: true } || Errors.IsLostConnection(e))
             {
-                if (options.Time.GetElapsedTime(began) >= RetryTimeout)
+                if (options.Time.GetElapsedTime(startedAt) >= RetryTimeout)
                 {
                     throw e as ClientException ?? new(ErrorCode.NetworkException, $"The leader of {partition} does not respond: {e.Message}", e);
                 }
@@ -186,7 +196,10 @@ internal sealed class OffsetKeepingWriter(MilenaClient client, TopicPartition pa
     {
         if (error != ErrorCode.None)
         {
-            throw new ClientException(error, $"{partition} cannot be restored: {error}. {message}".TrimEnd());
+            throw CreateRestoreError(error, message);
         }
     }
+
+    private ClientException CreateRestoreError(ErrorCode error, string? message) =>
+        new(error, $"{partition} cannot be restored: {error}. {message}".TrimEnd());
 }

@@ -25,8 +25,7 @@ internal sealed class PartitionFileWriter(Func<long, IBackupFile> create, long f
 
     public async ValueTask AddAsync(ConsumedRecord<byte[], byte[]> record, CancellationToken cancellation)
     {
-        // Deltas of offsets have 32 bits.
-        if (_batch is not null && (_batch.UncompressedBytes >= BatchBytes || record.Offset - _batch.BaseOffset >= int.MaxValue))
+        if (_batch is not null && IsFull(_batch, record.Offset))
         {
             await WriteBatchAsync(cancellation).ConfigureAwait(false);
             if (_bytes >= maxBytes)
@@ -67,6 +66,10 @@ internal sealed class PartitionFileWriter(Func<long, IBackupFile> create, long f
             await _file.DisposeAsync().ConfigureAwait(false);
         }
     }
+
+    /// <summary>Besides its size, a batch is limited by its offset deltas, which have 32 bits.</summary>
+    private static bool IsFull(RecordBatchBuilder batch, long nextOffset) =>
+        batch.UncompressedBytes >= BatchBytes || nextOffset - batch.BaseOffset >= int.MaxValue;
 
     private async Task WriteBatchAsync(CancellationToken cancellation)
     {

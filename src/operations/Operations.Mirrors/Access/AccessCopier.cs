@@ -26,13 +26,12 @@ internal sealed class AccessCopier : IMirrorCopier
         var administrators = policies.SelectMany(policy => policy.SuperUsers)
             .Concat((rules ?? []).Where(RuleGuard.Administers).Select(rule => rule.Principal)).ToHashSet();
         var isOpen = policies.Exists(policy => policy.AllowWithoutRule);
-        // A user may log in only when the rules that restrict it are there.
-        return
-        [
-            .. await TryAsync("access rules", () => CopyRulesAsync(context, rules, isOpen, cancellation)).ConfigureAwait(false),
-            .. await TryAsync("quotas", () => CopyQuotasAsync(context, cancellation)).ConfigureAwait(false),
-            .. await TryAsync("users", () => UserCopy.RunAsync(context, administrators, cancellation)).ConfigureAwait(false),
-        ];
+
+        // Users come last: a user may log in only when the ACLs that restrict it are there.
+        var aclNotes = await TryAsync("access rules", () => CopyRulesAsync(context, rules, isOpen, cancellation)).ConfigureAwait(false);
+        var quotaNotes = await TryAsync("quotas", () => CopyQuotasAsync(context, cancellation)).ConfigureAwait(false);
+        var userNotes = await TryAsync("users", () => UserCopy.RunAsync(context, administrators, cancellation)).ConfigureAwait(false);
+        return [.. aclNotes, .. quotaNotes, .. userNotes];
     }
 
     private static async Task<List<MirrorNote>> TryAsync(string subject, Func<Task<List<MirrorNote>>> copy)
@@ -47,26 +46,26 @@ internal sealed class AccessCopier : IMirrorCopier
         }
     }
 
-    /// <param name="here">Null if this cluster has no authorizer.</param>
+    /// <param name="localRules">Null if this cluster has no authorizer.</param>
     /// <param name="isOpen">Whether a resource without any rule is open to all here.</param>
     private static async Task<List<MirrorNote>> CopyRulesAsync(
-        MirrorContext context, IReadOnlyList<AclRule>? here, bool isOpen, CancellationToken cancellation)
+        MirrorContext context, IReadOnlyList<AclRule>? localRules, bool isOpen, CancellationToken cancellation)
     {
         const string Subject = "access rules";
-        var own = context.Own.Admin;
-        if (await context.Source.Admin.FindRulesAsync([new()], cancellation).ConfigureAwait(false) is not { } source)
+        var localAdmin = context.Own.Admin;
+        if (await context.Source.Admin.FindRulesAsync([new()], cancellation).ConfigureAwait(false) is not { } sourceRules)
         {
             return [new(Subject, "The source has no authorizer, so there are none to copy.")];
         }
 
-        if (here is null)
+        if (localRules is null)
         {
             return [new(Subject, "This cluster has no authorizer, so every client may do everything here. Set authorizer.class.name.", true)];
         }
 
-        var ledger = new Ledger<AclRule>(context, "rule", PartsOf, Present(source), Present(here));
-        var topics = await own.ListTopicsAsync(includeInternal: true, cancellation).ConfigureAwait(false);
-        var guard = new RuleGuard(source, here, ledger.MadeHere, isOpen)
+        var ledger = new Ledger<AclRule>(context, "rule", GetKeyParts, ToLedgerValues(sourceRules), ToLedgerValues(localRules));
+        var topics = await localAdmin.ListTopicsAsync(includeInternal: true, cancellation).ConfigureAwait(false);
+        var guard = new RuleGuard(sourceRules, localRules, ledger.MadeHere, isOpen)
         {
             OwnTopics = [.. topics.Where(topic => !context.Topics.Any(mirrored => mirrored.Id == topic.Id)).Select(topic => topic.Name)],
             MirroredTopics = [.. context.Topics.Select(topic => topic.Name)],
@@ -78,70 +77,90 @@ internal sealed class AccessCopier : IMirrorCopier
             notes.Add(new(Subject, $"Resources without ACLs are open here, whatever the source does: {AccessPolicy.AllowWithoutRuleSetting}."));
         }
 
-        var judged = ledger.Changes.ToLookup(change => change.Value is null ? guard.WhyToKeep(change.Key) : guard.WhyNotToAdd(change.Key));
-        notes.AddRange(judged.Select(some => some.Key).OfType<MirrorNote>());
-        // What takes rights away comes first. If some of it fails, nothing follows that would give more than the source does.
-        var widens = judged[null].ToLookup(change => change.Value is null == (change.Key.Permission == AclPermission.Deny));
-        var rejected = await ledger.ApplyAsync([.. widens[false]], ApplyAsync, cancellation).ConfigureAwait(false);
+        var changesByObjection = ledger.Changes.ToLookup(change => FindObjection(guard, change));
+        notes.AddRange(changesByObjection.Select(changes => changes.Key).OfType<MirrorNote>());
+        var allowedChanges = changesByObjection[null];
+        var grants = allowedChanges.Where(GrantsPermissions).ToList();
+        var revocations = allowedChanges.Where(change => !GrantsPermissions(change)).ToList();
+
+        // Revocations come first. If one fails, the grants wait, since they could allow more than the source does.
+        var rejected = await ledger.ApplyAsync(revocations, ApplyChangeAsync, cancellation).ConfigureAwait(false);
         if (rejected.Count == 0)
         {
-            rejected = await ledger.ApplyAsync([.. widens[true]], ApplyAsync, cancellation).ConfigureAwait(false);
+            rejected = await ledger.ApplyAsync(grants, ApplyChangeAsync, cancellation).ConfigureAwait(false);
         }
-        else if (widens[true].Any())
+        else if (grants.Count > 0)
         {
             notes.Add(new(Subject, "Changes that grant permissions wait for those that revoke permissions.", IsWarning: true));
         }
 
         notes.AddRange(rejected.Select(entry => new MirrorNote(RuleText.Of(entry.Key), entry.Error.Message, IsWarning: true)));
-        notes.AddRange(source.Except(ledger.Differences).Select(guard.Reach).OfType<MirrorNote>());
+        notes.AddRange(sourceRules.Except(ledger.Differences).Select(guard.Reach).OfType<MirrorNote>());
         return notes;
 
-        async Task ApplyAsync(LedgerChange<AclRule> change)
+        async Task ApplyChangeAsync(LedgerChange<AclRule> change)
         {
             if (change.Value is null)
             {
-                await own.DeleteRuleAsync(change.Key, cancellation).ConfigureAwait(false);
+                await localAdmin.DeleteRuleAsync(change.Key, cancellation).ConfigureAwait(false);
                 return;
             }
 
-            (await own.CreateAclsAsync([change.Key], cancellation).ConfigureAwait(false)).ThrowIfFailed();
+            (await localAdmin.CreateAclsAsync([change.Key], cancellation).ConfigureAwait(false)).ThrowIfFailed();
         }
 
-        static Dictionary<AclRule, string> Present(IEnumerable<AclRule> rules) => rules.Distinct().ToDictionary(rule => rule, _ => "present");
+        static Dictionary<AclRule, string> ToLedgerValues(IEnumerable<AclRule> rules) => rules.Distinct().ToDictionary(rule => rule, _ => "present");
 
-        static string?[] PartsOf(AclRule rule) =>
+        static string?[] GetKeyParts(AclRule rule) =>
             [$"{rule.ResourceType:D} {rule.Pattern:D} {rule.Operation:D} {rule.Permission:D}", rule.ResourceName, rule.Principal, rule.Host];
+    }
+
+    private static MirrorNote? FindObjection(RuleGuard guard, LedgerChange<AclRule> change) =>
+        change.Value is null ? guard.WhyToKeep(change.Key) : guard.WhyNotToAdd(change.Key);
+
+    /// <summary>Whether a change deletes an ACL that denies, or adds one that allows.</summary>
+    private static bool GrantsPermissions(LedgerChange<AclRule> change)
+    {
+        var isDeletion = change.Value is null;
+        var isDenial = change.Key.Permission == AclPermission.Deny;
+        return isDeletion == isDenial;
     }
 
     private static async Task<List<MirrorNote>> CopyQuotasAsync(MirrorContext context, CancellationToken cancellation)
     {
-        var source = await ReadAsync(context.Source.Admin).ConfigureAwait(false);
+        var source = await ReadQuotasAsync(context.Source.Admin).ConfigureAwait(false);
+        var local = await ReadQuotasAsync(context.Own.Admin).ConfigureAwait(false);
         var ledger = new Ledger<(QuotaEntity Entity, string Name)>(
-            context, "quota", key => [key.Entity.User, key.Entity.ClientId, key.Entity.Ip, key.Name], source,
-            await ReadAsync(context.Own.Admin).ConfigureAwait(false));
-        var rejected = await ledger.ApplyAsync(
-            ledger.Changes,
-            change => context.Own.Admin.AlterQuotasAsync(
-                change.Key.Entity,
-                new Dictionary<string, double?>
+            context, "quota", key => [key.Entity.User, key.Entity.ClientId, key.Entity.Ip, key.Name], source, local);
+        var rejected = await ledger.ApplyAsync(ledger.Changes, ApplyChangeAsync, cancellation).ConfigureAwait(false);
+        var failures = rejected.Select(entry => new MirrorNote(
+            FormatSubject(entry.Key.Entity), $"{entry.Key.Name} is not copied. {entry.Error.Message}", IsWarning: true));
+        var differences = ledger.Differences.Select(key => new MirrorNote(
+            FormatSubject(key.Entity), $"{key.Name} stays as it was set in this cluster. The source has {source[key]}."));
+        return [.. failures, .. differences];
+
+        Task ApplyChangeAsync(LedgerChange<(QuotaEntity Entity, string Name)> change)
+        {
+            double? limit = change.Value is null ? null : double.Parse(change.Value, CultureInfo.InvariantCulture);
+            var limits = new Dictionary<string, double?> { [change.Key.Name] = limit };
+            return context.Own.Admin.AlterQuotasAsync(change.Key.Entity, limits, cancellation: cancellation);
+        }
+
+        async Task<Dictionary<(QuotaEntity Entity, string Name), string>> ReadQuotasAsync(AdminClient admin)
+        {
+            Dictionary<(QuotaEntity Entity, string Name), string> quotas = [];
+            foreach (var (entity, limits) in await admin.DescribeQuotasAsync(cancellation: cancellation).ConfigureAwait(false))
+            {
+                foreach (var (name, limit) in limits)
                 {
-                    [change.Key.Name] = change.Value is null ? null : double.Parse(change.Value, CultureInfo.InvariantCulture),
-                },
-                cancellation: cancellation),
-            cancellation).ConfigureAwait(false);
-        return
-        [
-            .. rejected.Select(entry => new MirrorNote(SubjectOf(entry.Key.Entity), $"{entry.Key.Name} is not copied. {entry.Error.Message}", true)),
-            .. ledger.Differences.Select(key => new MirrorNote(
-                SubjectOf(key.Entity), $"{key.Name} stays as it was set in this cluster. The source has {source[key]}.")),
-        ];
+                    quotas.Add((entity, name), limit.ToString(CultureInfo.InvariantCulture));
+                }
+            }
 
-        async Task<Dictionary<(QuotaEntity Entity, string Name), string>> ReadAsync(AdminClient admin) =>
-            (await admin.DescribeQuotasAsync(cancellation: cancellation).ConfigureAwait(false))
-                .SelectMany(entity => entity.Value.Select(quota => ((entity.Key, quota.Key), quota.Value.ToString(CultureInfo.InvariantCulture))))
-                .ToDictionary();
+            return quotas;
+        }
 
-        static string SubjectOf(QuotaEntity entity) =>
+        static string FormatSubject(QuotaEntity entity) =>
             $"quota of {string.Join(", ", entity.Parts.Select(part => $"{part.Type} {part.Name ?? QuotaEntity.Default}"))}";
     }
 }

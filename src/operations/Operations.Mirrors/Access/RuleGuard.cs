@@ -19,7 +19,7 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
 
     public HashSet<string> MirroredTopics { get; init; } = [];
 
-    /// <summary>Those during failback too: they are this cluster's until they follow again.</summary>
+    /// <summary>The topics that are cut over or failing back. They belong to this cluster until they follow again.</summary>
     public HashSet<string> SwitchedTopics { get; init; } = [];
 
     /// <summary>Whether a rule lets its principal change the rules, or act as a broker.</summary>
@@ -39,20 +39,24 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
             _ when Administers(rule) || rule.ResourceType == AclResourceType.User => "it would let its user administer this cluster or act as others",
             { ResourceType: AclResourceType.Cluster } when isOpen && !here.Any(IsOfCluster) =>
                 "the first ACL for the cluster would lock out all other users",
-            { ResourceType: AclResourceType.Cluster } when source.Any(other => IsOfCluster(other) && other.Permission == AclPermission.Deny
-                && MayOverlap(rule, other) && !here.Contains(other)) => "an ACL that limits it on the source is not copied",
+            { ResourceType: AclResourceType.Cluster } when IsLimitedByUncopiedDenial(rule) =>
+                "an ACL that limits it on the source is not copied",
             _ when IsOf(rule, SwitchedTopics) => "its topic is cut over, and has its own ACLs now",
             _ when ShutsOutWriters(rule) => "it shuts all writers out of the source, and here they must be let in after the cutover",
             { Permission: AclPermission.Allow } when IsOf(rule, OwnTopics) => "this cluster has a topic of its own with this name",
             { Permission: AclPermission.Allow } when IsOfService(rule) => "a topic of this name would belong to this cluster's own services",
             _ => null,
         };
-        // Clients have more rights here while a denial is missing. One for a switched topic is how the source keeps old writers out.
-        return reason is null ? null : new(
-            RuleText.Of(rule),
-            $"It is not copied: {reason}. To have it: {RuleText.CommandToAdd(rule)}",
-            IsWarning: rule.Permission == AclPermission.Deny && !ShutsOutWriters(rule)
-                && !(IsOf(rule, SwitchedTopics) && rule.Operation == AclOperation.Write));
+        if (reason is null)
+        {
+            return null;
+        }
+
+        // Clients have more permissions here while a denial is missing, unless it only keeps old writers out of the source.
+        var isWriteOnSwitchedTopic = IsOf(rule, SwitchedTopics) && rule.Operation == AclOperation.Write;
+        var isWarning = rule.Permission == AclPermission.Deny && !ShutsOutWriters(rule) && !isWriteOnSwitchedTopic;
+        return new MirrorNote(
+            RuleText.Of(rule), $"It is not copied: {reason}. To have it: {RuleText.CommandToAdd(rule)}", IsWarning: isWarning);
     }
 
     /// <returns>Null if a copied rule that the source no longer has may be deleted here.</returns>
@@ -61,30 +65,60 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
         var reason = rule switch
         {
             _ when IsOf(rule, SwitchedTopics) => "its topic is cut over, and has its own ACLs now",
-            _ when isOpen && !here.Any(other => (madeHere.Contains(other) || _source.Contains(other)) && Covers(other, rule)) =>
+            _ when isOpen && !IsCoveredByRemainingRule(rule) =>
                 $"without any ACL its resource would be open to all ({AccessPolicy.AllowWithoutRuleSetting})",
-            { Permission: AclPermission.Deny } when madeHere.Any(other => other.Permission == AclPermission.Allow && !_source.Contains(other)
-                && MayOverlap(rule, other)) => "it limits an ACL that was made in this cluster",
+            { Permission: AclPermission.Deny } when OverlapsLocalGrant(rule) => "it limits an ACL that was made in this cluster",
             _ => null,
         };
-        return reason is null ? null : new(
+        if (reason is null)
+        {
+            return null;
+        }
+
+        return new MirrorNote(
             RuleText.Of(rule),
             $"The source no longer has it, but it stays: {reason}. To delete it: {RuleText.CommandToDelete(rule)}",
             IsWarning: !IsOf(rule, SwitchedTopics));
     }
 
     /// <summary>Says where a rule for many topics gives rights to topics of this cluster's own; null where it does not.</summary>
-    public MirrorNote? Reach(AclRule rule) =>
-        rule is { ResourceType: AclResourceType.Topic, Permission: AclPermission.Allow } && (rule.Pattern == AclPattern.Prefixed || IsForAll(rule))
-        && OwnTopics.Where(topic => !topic.StartsWith("__", StringComparison.Ordinal) && Fits(rule, topic)).Min(StringComparer.Ordinal) is { } first
-            ? new(RuleText.Of(rule), $"Here it also applies to topics that do not come from the source, such as {first}.")
-            : null;
+    public MirrorNote? Reach(AclRule rule)
+    {
+        var isTopicGrant = rule is { ResourceType: AclResourceType.Topic, Permission: AclPermission.Allow };
+        var isForManyTopics = rule.Pattern == AclPattern.Prefixed || IsForAll(rule);
+        if (!isTopicGrant || !isForManyTopics)
+        {
+            return null;
+        }
+
+        var example = OwnTopics
+            .Where(topic => !topic.StartsWith("__", StringComparison.Ordinal) && Fits(rule, topic))
+            .Min(StringComparer.Ordinal);
+        if (example is null)
+        {
+            return null;
+        }
+
+        return new MirrorNote(RuleText.Of(rule), $"Here it also applies to topics that do not come from the source, such as {example}.");
+    }
+
+    private bool IsLimitedByUncopiedDenial(AclRule rule) => source
+        .Where(other => IsOfCluster(other) && other.Permission == AclPermission.Deny)
+        .Any(denial => MayOverlap(rule, denial) && !here.Contains(denial));
+
+    private bool IsCoveredByRemainingRule(AclRule rule) => here
+        .Where(other => madeHere.Contains(other) || _source.Contains(other))
+        .Any(remaining => Covers(remaining, rule));
+
+    private bool OverlapsLocalGrant(AclRule rule) => madeHere
+        .Where(other => other.Permission == AclPermission.Allow && !_source.Contains(other))
+        .Any(grant => MayOverlap(rule, grant));
 
     /// <summary>Services create their topics when they first need them, and keep passwords and statements there.</summary>
     private bool IsOfService(AclRule rule) => rule is { ResourceType: AclResourceType.Topic, Pattern: AclPattern.Literal }
         && !AllTopics.TakesTopic(rule.ResourceName) && !MirroredTopics.Contains(rule.ResourceName);
 
-    /// <summary>Such a rule is about the cluster and no user. Any narrower one may be a revocation, which has to come along.</summary>
+    /// <summary>Such an ACL fences the source cluster, not a user. A narrower one may be a revocation, which must be copied.</summary>
     private static bool ShutsOutWriters(AclRule rule) => rule is
     {
         ResourceType: AclResourceType.Topic,
@@ -101,17 +135,48 @@ internal sealed class RuleGuard(IReadOnlyList<AclRule> source, IReadOnlyList<Acl
 
     private static bool IsForAll(AclRule rule) => rule is { Pattern: AclPattern.Literal, ResourceName: AccessRule.Any };
 
-    private static bool Fits(AclRule rule, string name) => IsForAll(rule)
-        || (rule.Pattern == AclPattern.Prefixed ? name.StartsWith(rule.ResourceName, StringComparison.Ordinal) : name == rule.ResourceName);
+    private static bool Fits(AclRule rule, string name)
+    {
+        if (rule.Pattern == AclPattern.Prefixed)
+        {
+            return name.StartsWith(rule.ResourceName, StringComparison.Ordinal);
+        }
+
+        return IsForAll(rule) || name == rule.ResourceName;
+    }
 
     /// <summary>Whether one rule names all resources that another does.</summary>
-    private static bool Covers(AclRule wide, AclRule narrow) => wide.ResourceType == narrow.ResourceType
-        && (IsForAll(wide) || (!IsForAll(narrow) && Fits(wide, narrow.ResourceName)
-            && (wide.Pattern == AclPattern.Prefixed || narrow.Pattern == AclPattern.Literal)));
+    private static bool Covers(AclRule wide, AclRule narrow)
+    {
+        if (wide.ResourceType != narrow.ResourceType)
+        {
+            return false;
+        }
+
+        if (IsForAll(wide))
+        {
+            return true;
+        }
+
+        if (IsForAll(narrow) || !Fits(wide, narrow.ResourceName))
+        {
+            return false;
+        }
+
+        // A literal name does not cover a prefix.
+        return wide.Pattern == AclPattern.Prefixed || narrow.Pattern == AclPattern.Literal;
+    }
 
     /// <summary>Whether two rules can apply to the same user and resource. Any user may be in any group.</summary>
-    private static bool MayOverlap(AclRule one, AclRule other) => (Covers(one, other) || Covers(other, one))
-        && (one.Principal == other.Principal || IsForMany(one.Principal) || IsForMany(other.Principal));
+    private static bool MayOverlap(AclRule first, AclRule second)
+    {
+        if (!Covers(first, second) && !Covers(second, first))
+        {
+            return false;
+        }
+
+        return first.Principal == second.Principal || IsForMany(first.Principal) || IsForMany(second.Principal);
+    }
 
     private static bool IsForMany(string principal) => principal == AccessRule.Everyone || principal.StartsWith("Group:", StringComparison.Ordinal);
 }

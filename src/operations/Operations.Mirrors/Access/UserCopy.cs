@@ -9,7 +9,7 @@ internal static class UserCopy
     /// <param name="administrators">Principals that administer this cluster. The source neither gives them passwords nor takes them away.</param>
     public static async Task<List<MirrorNote>> RunAsync(MirrorContext context, IReadOnlySet<string> administrators, CancellationToken cancellation)
     {
-        var own = context.Own.Admin;
+        var localAdmin = context.Own.Admin;
         Dictionary<(string User, ScramMechanism Mechanism), ScramKeys> source;
         try
         {
@@ -17,37 +17,65 @@ internal static class UserCopy
         }
         catch (ClientException e) when (e.Code is ErrorCode.UnsupportedVersion or ErrorCode.ClusterAuthorizationFailed)
         {
-            var why = e.Code == ErrorCode.UnsupportedVersion
-                ? "The source does not give passwords."
-                : "The source gives passwords only to a user with Alter and ClusterAction on the cluster.";
-            var users = await context.Source.Admin.DescribeScramUsersAsync(cancellation).ConfigureAwait(false);
-            var known = await own.DescribeScramUsersAsync(cancellation).ConfigureAwait(false);
-            return [.. users.Keys.Except(known.Keys).Order(StringComparer.Ordinal).Select(
-                user => new MirrorNote(SubjectOf(user), $"{why} Set one here with milena user set.", IsWarning: true))];
+            return await ListMissingUsersAsync(context, e.Code, cancellation).ConfigureAwait(false);
         }
 
-        var here = await ReadAsync(own, cancellation).ConfigureAwait(false);
+        var local = await ReadAsync(localAdmin, cancellation).ConfigureAwait(false);
         var ledger = new Ledger<(string User, ScramMechanism Mechanism)>(
-            context, "user", key => [key.User, $"{key.Mechanism:D}"], Texts(source), Texts(here));
-        // With a password for one mechanism that was set here, the source's for the other would be a second way in.
-        var settled = ledger.MadeHere.Select(key => key.User).ToHashSet();
-        var isHeld = ledger.Changes.ToLookup(change =>
-            administrators.Contains($"User:{change.Key.User}") || (change.Value is not null && settled.Contains(change.Key.User)));
-        var rejected = await ledger.ApplyAsync(
-            [.. isHeld[false]],
-            change => change.Value is null
-                ? own.DeleteScramPasswordAsync(change.Key.User, change.Key.Mechanism, cancellation)
-                : own.SetScramKeysAsync(source[change.Key], cancellation),
-            cancellation).ConfigureAwait(false);
-        return
-        [
-            .. rejected.Select(entry => new MirrorNote(SubjectOf(entry.Key.User), entry.Error.Message, IsWarning: true)),
-            .. isHeld[true].Select(change => change.Key).Concat(ledger.Differences).Select(key => key.User).Distinct().Select(user => new MirrorNote(
-                SubjectOf(user),
-                administrators.Contains($"User:{user}")
-                    ? "It administers this cluster, so its password does not follow the source's."
-                    : "Its password was set or deleted in this cluster, and does not follow the source's.")),
-        ];
+            context, "user", key => [key.User, $"{key.Mechanism:D}"], Texts(source), Texts(local));
+        var usersWithLocalPassword = ledger.MadeHere.Select(key => key.User).ToHashSet();
+        var changesByIsBlocked = ledger.Changes.ToLookup(IsBlocked);
+        var rejected = await ledger.ApplyAsync([.. changesByIsBlocked[false]], ApplyChangeAsync, cancellation).ConfigureAwait(false);
+
+        var failures = rejected.Select(entry => new MirrorNote(SubjectOf(entry.Key.User), entry.Error.Message, IsWarning: true));
+        var divergedKeys = changesByIsBlocked[true].Select(change => change.Key).Concat(ledger.Differences);
+        var divergedUsers = divergedKeys.Select(key => key.User).Distinct();
+        return [.. failures, .. divergedUsers.Select(ExplainDivergence)];
+
+        bool IsAdministrator(string user) => administrators.Contains($"User:{user}");
+
+        bool IsBlocked(LedgerChange<(string User, ScramMechanism Mechanism)> change)
+        {
+            // If a password for one mechanism was set here, the source's for the other would be a second way to log in.
+            var addsSecondPassword = change.Value is not null && usersWithLocalPassword.Contains(change.Key.User);
+            return IsAdministrator(change.Key.User) || addsSecondPassword;
+        }
+
+        Task ApplyChangeAsync(LedgerChange<(string User, ScramMechanism Mechanism)> change)
+        {
+            if (change.Value is null)
+            {
+                return localAdmin.DeleteScramPasswordAsync(change.Key.User, change.Key.Mechanism, cancellation);
+            }
+
+            return localAdmin.SetScramKeysAsync(source[change.Key], cancellation);
+        }
+
+        MirrorNote ExplainDivergence(string user)
+        {
+            if (IsAdministrator(user))
+            {
+                return new(SubjectOf(user), "It administers this cluster, so its password does not follow the source's.");
+            }
+
+            return new(SubjectOf(user), "Its password was set or deleted in this cluster, and does not follow the source's.");
+        }
+    }
+
+    /// <param name="error">Why the source has rejected the request for its users' keys.</param>
+    private static async Task<List<MirrorNote>> ListMissingUsersAsync(MirrorContext context, ErrorCode error, CancellationToken cancellation)
+    {
+        var reason = error switch
+        {
+            ErrorCode.UnsupportedVersion => "The source does not give passwords.",
+            _ => "The source gives passwords only to a user with Alter and ClusterAction on the cluster.",
+        };
+        var sourceUsers = await context.Source.Admin.DescribeScramUsersAsync(cancellation).ConfigureAwait(false);
+        var localUsers = await context.Own.Admin.DescribeScramUsersAsync(cancellation).ConfigureAwait(false);
+        return sourceUsers.Keys.Except(localUsers.Keys)
+            .Order(StringComparer.Ordinal)
+            .Select(user => new MirrorNote(SubjectOf(user), $"{reason} Set one here with milena user set.", IsWarning: true))
+            .ToList();
     }
 
     private static string SubjectOf(string user) => $"user {user}";

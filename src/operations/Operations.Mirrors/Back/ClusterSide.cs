@@ -53,13 +53,22 @@ internal sealed class ClusterSide(
 
     public bool HasPolicy(string topic, string policy) => SettingOf(topic, CleanupPolicy)?.Contains(policy, StringComparison.Ordinal) == true;
 
-    public PartitionLink LinkTo(TopicPartition partition, int lane) => new(client, topics[partition.Topic], partition.Partition, lane)
+    public PartitionLink LinkTo(TopicPartition partition, int lane)
     {
-        IsConditionalOnly = settings.Values.GetValueOrDefault(ConfigResource.Topic(partition.Topic))
-            ?.GetValueOrDefault(KeyIndexes.ConditionalOnlySetting)?.Value == "true",
-    };
+        var topicSettings = settings.Values.GetValueOrDefault(ConfigResource.Topic(partition.Topic));
+        return new PartitionLink(client, topics[partition.Topic], partition.Partition, lane)
+        {
+            IsConditionalOnly = topicSettings?.GetValueOrDefault(KeyIndexes.ConditionalOnlySetting)?.Value == "true",
+        };
+    }
 
-    private long OffsetOf(Results<TopicPartition, FoundOffset> offsets, TopicPartition partition) =>
-        partition.Partition >= PartitionsOf(partition.Topic) ? 0
-        : offsets[partition].Offset ?? throw new ClientException(ErrorCode.OffsetNotAvailable, $"The offsets of {partition} are not known.");
+    private long OffsetOf(Results<TopicPartition, FoundOffset> offsets, TopicPartition partition)
+    {
+        if (partition.Partition >= PartitionsOf(partition.Topic))
+        {
+            return 0;
+        }
+
+        return offsets[partition].Offset ?? throw new ClientException(ErrorCode.OffsetNotAvailable, $"The offsets of {partition} are not known.");
+    }
 }

@@ -16,53 +16,94 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
 
     private double AgeMs => (round.Context.Time.GetUtcNow() - topic.SwitchedAt).TotalMilliseconds;
 
-    public string? OfTopic => !TopicCopier.IsGone(topic with { PartitionCount = topic.SwitchOffsets.Count }, round.Source.Topics)
-        ? null
-        : "The source's topic was deleted.";
+    public string? OfTopic
+    {
+        get
+        {
+            var topicAtCutover = topic with { PartitionCount = topic.SwitchOffsets.Count };
+            return TopicCopier.IsGone(topicAtCutover, round.Source.Topics) ? "The source's topic was deleted." : null;
+        }
+    }
 
-    public string? OfTimestamps => round.Source.SettingOf(Name, ClusterSide.TimestampType) == nameof(TimestampType.LogAppendTime)
-        ? $"The source would give the records new timestamps. Set {ClusterSide.TimestampType}=CreateTime on its topic until they have flowed back."
-        : null;
+    public string? OfTimestamps
+    {
+        get
+        {
+            if (round.Source.SettingOf(Name, ClusterSide.TimestampType) != nameof(TimestampType.LogAppendTime))
+            {
+                return null;
+            }
+
+            return $"The source would give the records new timestamps. Set {ClusterSide.TimestampType}=CreateTime on its topic until they have flowed back.";
+        }
+    }
 
     /// <summary>A gap may have held a tombstone, without which the source would keep a key that was deleted here.</summary>
-    public string? OfGaps => AgeMs >= round.Own.LimitOf(Name, ClusterSide.DeleteRetention)
-        ? "Compaction has removed records that the source lacks, and tombstones may be among them: "
-            + $"the cutover is older than {ClusterSide.DeleteRetention}."
-        : null;
+    public string? OfGaps
+    {
+        get
+        {
+            var tombstoneRetentionMs = round.Own.LimitOf(Name, ClusterSide.DeleteRetention);
+            if (tombstoneRetentionMs is null || AgeMs < tombstoneRetentionMs)
+            {
+                return null;
+            }
 
-    /// <summary>Whether only a look at all waiting batches tells if they can flow.</summary>
+            return "Compaction has removed records that the source lacks, and tombstones may be among them: "
+                + $"the cutover is older than {ClusterSide.DeleteRetention}.";
+        }
+    }
+
+    /// <summary>Whether all pending batches must be scanned to know if the source can take them.</summary>
     public bool NeedsSurvey => round.Own.HasPolicy(Name, "compact")
         || round.Source.LimitOf(Name, ClusterSide.MaxMessageBytes) < round.Own.LimitOf(Name, ClusterSide.MaxMessageBytes);
 
-    public string? OfSurvey(TopicPartition partition, (long Missing, int LargestBytes) survey) =>
-        survey.Missing > MaxGaps ? $"{partition}: compaction has removed {survey.Missing} records that the source lacks; {MaxGaps} is the limit."
-        : survey.Missing > 0 && OfGaps is { } gaps ? gaps
-        : survey.LargestBytes > round.Source.LimitOf(Name, ClusterSide.MaxMessageBytes)
-            ? $"{partition}: a batch has {survey.LargestBytes} bytes. Raise {ClusterSide.MaxMessageBytes} of the source's topic."
-        : null;
+    public string? OfSurvey(TopicPartition partition, (long Missing, int LargestBytes) survey)
+    {
+        if (survey.Missing > MaxGaps)
+        {
+            return $"{partition}: compaction has removed {survey.Missing} records that the source lacks; {MaxGaps} is the limit.";
+        }
+
+        if (survey.Missing > 0 && OfGaps is { } gapBlocker)
+        {
+            return gapBlocker;
+        }
+
+        if (round.Source.LimitOf(Name, ClusterSide.MaxMessageBytes) is { } maxBytes && survey.LargestBytes > maxBytes)
+        {
+            return $"{partition}: a batch has {survey.LargestBytes} bytes. Raise {ClusterSide.MaxMessageBytes} of the source's topic.";
+        }
+
+        return null;
+    }
 
     /// <param name="next">The first offset that the source lacks.</param>
     public string? OfRetention(TopicPartition partition, long next)
     {
         var start = round.Own.StartOf(partition);
-        return start > next
-            ? $"{partition}: the records from offset {next} to {start - 1} were deleted here before they flowed back."
-            : null;
+        if (start <= next)
+        {
+            return null;
+        }
+
+        return $"{partition}: the records from offset {next} to {start - 1} were deleted here before they flowed back.";
     }
 
-    /// <summary>What will close the way for records that wait here.</summary>
+    /// <summary>Says when retention or compaction will make the failback of the pending records impossible.</summary>
     public MirrorNote? Outlook()
     {
+        const int DateMarginMs = 1000;
         var deletes = round.Own.HasPolicy(Name, "delete");
-        var (cause, limit) = new (string Cause, long? Limit)[]
-        {
-            ("retention", deletes ? round.Own.LimitOf(Name, ClusterSide.RetentionTime) : null),
-            ("compaction", round.Own.HasPolicy(Name, "compact") ? round.Own.LimitOf(Name, ClusterSide.DeleteRetention) : null),
-        }.MinBy(entry => entry.Limit ?? long.MaxValue);
+        var compacts = round.Own.HasPolicy(Name, "compact");
+        var (cause, limitMs) = FindEarliestTimeLimit(deletes, compacts);
         List<string> causes = [];
-        if (limit < (DateTimeOffset.MaxValue - topic.SwitchedAt).TotalMilliseconds - 1000)
+
+        // A limit such as long.MaxValue ends after the last date that can be represented.
+        var maxLimitMs = (DateTimeOffset.MaxValue - topic.SwitchedAt).TotalMilliseconds - DateMarginMs;
+        if (limitMs is not null && limitMs < maxLimitMs)
         {
-            causes.Add($"by {cause} from {topic.SwitchedAt.AddMilliseconds(limit.Value):u} on");
+            causes.Add($"by {cause} from {topic.SwitchedAt.AddMilliseconds(limitMs.Value):u} on");
         }
 
         if (deletes && round.Own.LimitOf(Name, ClusterSide.RetentionBytes) is { } bytes)
@@ -70,14 +111,31 @@ internal sealed class FailbackBlockers(MirrorTopic topic, FailbackRound round)
             causes.Add($"when a partition exceeds {bytes} bytes");
         }
 
-        if (round.Own.HasPolicy(Name, "compact"))
+        if (compacts)
         {
             causes.Add($"when compaction has removed {MaxGaps} records of a partition");
         }
 
-        return causes.Count == 0 ? null : new MirrorNote(
+        if (causes.Count == 0)
+        {
+            return null;
+        }
+
+        return new MirrorNote(
             Name,
             $"Failback may become impossible {string.Join(", or ", causes)}. To begin it: milena mirror back {round.Context.Name} {Name}",
-            IsWarning: AgeMs >= limit * Soon);
+            IsWarning: limitMs is not null && AgeMs >= limitMs * Soon);
+    }
+
+    private (string Cause, long? LimitMs) FindEarliestTimeLimit(bool deletes, bool compacts)
+    {
+        var retentionMs = deletes ? round.Own.LimitOf(Name, ClusterSide.RetentionTime) : null;
+        var tombstoneRetentionMs = compacts ? round.Own.LimitOf(Name, ClusterSide.DeleteRetention) : null;
+        if ((tombstoneRetentionMs ?? long.MaxValue) < (retentionMs ?? long.MaxValue))
+        {
+            return ("compaction", tombstoneRetentionMs);
+        }
+
+        return ("retention", retentionMs);
     }
 }

@@ -3,7 +3,7 @@ using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Back;
 
-/// <summary>Lets the records of switched topics flow to the source, and hands the topics back. Before that is asked for, it only reads.</summary>
+/// <summary>Sends the records of cut-over topics to the source, and hands the topics back. It only reads until failback is requested.</summary>
 internal sealed class FailbackCopier : IMirrorCopier
 {
     public const string Back = RoundKinds.Back;
@@ -20,24 +20,17 @@ internal sealed class FailbackCopier : IMirrorCopier
 
     public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
     {
-        var rate = _rate ??= new ByteRate(context.Settings.MaxBytesPerSecond, context.Time);
+        _rate ??= new ByteRate(context.Settings.MaxBytesPerSecond, context.Time);
         var topics = context.Topics.Where(topic => topic.State >= MirrorState.Switched && !topic.IsPaused).ToList();
-        _topics = topics.Select(KeyOf).ToDictionary(key => key, key => _topics.GetValueOrDefault(key) ?? new TopicReturn(rate, context.Time));
+        _topics = topics.Select(KeyOf).ToDictionary(key => key, key => _topics.GetValueOrDefault(key) ?? new TopicReturn(_rate, context.Time));
         _isBusy = false;
-        if (topics.FindAll(topic => _topics[KeyOf(topic)].IsDue(topic)) is { Count: > 0 } due)
+        var dueTopics = topics.FindAll(topic => _topics[KeyOf(topic)].IsDue(topic));
+        if (dueTopics.Count > 0)
         {
-            // The final ends are read first, so that the round's own ends are not below them.
-            var ends = await FinalEndsAsync(context, due, cancellation);
-            var round = await FailbackRound.BeginAsync(context, due.ConvertAll(topic => topic.Name), cancellation);
-            var whole = await Task.WhenAll(due.Shuffle().Select(async topic =>
-                await _topics[KeyOf(topic)].RunAsync(topic, round, ends.GetValueOrDefault(topic.Id), cancellation) ? topic : null));
-            if (whole.OfType<MirrorTopic>().ToList() is { Count: > 0 } done)
+            var completedTopics = await RunRoundAsync(context, dueTopics, cancellation);
+            if (completedTopics.Count > 0)
             {
-                // A group that has members on the source refuses offsets for as long as they run, so it cannot hold the topics up.
-                var rejected = await Groups.OffsetReturn.RunAsync(context, done, positions: null, cancellation);
-                var note = rejected is [var first, ..] ? $"Groups whose offsets did not flow back: {rejected.Count}, such as {first.Subject}." : null;
-                await context.MoveAsync(done, MirrorState.Following, note, cancellation);
-                done.ForEach(topic => _topics.Remove(KeyOf(topic)));
+                await HandBackTopicsAsync(context, completedTopics, cancellation);
             }
         }
 
@@ -48,6 +41,37 @@ internal sealed class FailbackCopier : IMirrorCopier
     /// <summary>A cutover has nothing to wait for here.</summary>
     public Task FinishAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation) => Task.CompletedTask;
 
+    /// <returns>The topics that are ready to be handed back.</returns>
+    private async Task<List<MirrorTopic>> RunRoundAsync(MirrorContext context, List<MirrorTopic> topics, CancellationToken cancellation)
+    {
+        // The final ends are read first, so that the round's own ends are not below them.
+        var ends = await FinalEndsAsync(context, topics, cancellation);
+        var round = await FailbackRound.BeginAsync(context, topics.ConvertAll(topic => topic.Name), cancellation);
+        var results = await Task.WhenAll(topics.Shuffle().Select(async topic =>
+        {
+            var isComplete = await _topics[KeyOf(topic)].RunAsync(topic, round, ends.GetValueOrDefault(topic.Id), cancellation);
+            return isComplete ? topic : null;
+        }));
+        return results.OfType<MirrorTopic>().ToList();
+    }
+
+    private async Task HandBackTopicsAsync(MirrorContext context, List<MirrorTopic> topics, CancellationToken cancellation)
+    {
+        // A group that has members on the source refuses offsets for as long as they run, so it must not delay the topics.
+        var rejected = await Groups.OffsetReturn.RunAsync(context, topics, positions: null, cancellation);
+        string? note = null;
+        if (rejected is [var first, ..])
+        {
+            note = $"Groups whose offsets did not flow back: {rejected.Count}, such as {first.Subject}.";
+        }
+
+        await context.MoveAsync(topics, MirrorState.Following, note, cancellation);
+        foreach (var topic in topics)
+        {
+            _topics.Remove(KeyOf(topic));
+        }
+    }
+
     private static (Guid, DateTimeOffset) KeyOf(MirrorTopic topic) => (topic.Id, topic.SwitchedAt);
 
     /// <summary>The ends of the topics that are handed back, where all leaders have shut writers out and no transaction is open.</summary>
@@ -55,11 +79,20 @@ internal sealed class FailbackCopier : IMirrorCopier
         MirrorContext context, List<MirrorTopic> topics, CancellationToken cancellation)
     {
         var epochs = topics.Where(topic => topic.State == MirrorState.HandingBack).Select(topic => (topic.Id, topic.Epoch)).ToHashSet();
-        var mirrors = epochs.Count == 0 ? [] : await context.Own.Admin.DescribeMirrorsAsync(context.Name, cancellation);
+        if (epochs.Count == 0)
+        {
+            return [];
+        }
+
+        var mirrors = await context.Own.Admin.DescribeMirrorsAsync(context.Name, cancellation);
         return mirrors.SelectMany(mirror => mirror.Topics)
-            .Where(topic => epochs.Contains((topic.Id, topic.Epoch))
-                && topic.Partitions.Count(partition => partition is { IsSealed: true, HasOpenTransaction: false }) == topic.PartitionCount)
-            .ToDictionary(topic => topic.Id,
-                topic => topic.Partitions.OrderBy(partition => partition.Partition).Select(partition => partition.EndOffset).ToList());
+            .Where(topic => epochs.Contains((topic.Id, topic.Epoch)) && HasFinalEnds(topic))
+            .ToDictionary(topic => topic.Id, GetEndOffsets);
     }
+
+    private static bool HasFinalEnds(MirrorTopic topic) =>
+        topic.Partitions.Count(partition => partition is { IsSealed: true, HasOpenTransaction: false }) == topic.PartitionCount;
+
+    private static List<long> GetEndOffsets(MirrorTopic topic) =>
+        topic.Partitions.OrderBy(partition => partition.Partition).Select(partition => partition.EndOffset).ToList();
 }

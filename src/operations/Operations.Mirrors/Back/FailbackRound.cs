@@ -46,7 +46,7 @@ internal sealed class FailbackRound(MirrorContext context, ClusterSide source, C
         }
     }
 
-    /// <summary>Negative numbers, which no consumer gets, so that every round finds the connections of the last one.</summary>
+    /// <summary>A lane selects connections. Its number is fixed, so that rounds reuse them, and negative, so that no consumer has it.</summary>
     private static Channel<int> OpenLanes()
     {
         var lanes = Channel.CreateBounded<int>(Lanes);

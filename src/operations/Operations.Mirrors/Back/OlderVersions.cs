@@ -12,10 +12,18 @@ internal static class OlderVersions
         IBrokerConnection connection, ApiKey key, short newest, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
         where T : IResponseMessage
     {
-        var asked = connection.VersionOf(key) <= newest ? connection.AskAsync<T>(key, request, timeout, cancellation)
-            : connection is WireConnection wire ? wire.AskAsync<T>(key, newest, request, timeout, cancellation)
-            : throw new NotSupportedException($"Version {newest} of {key} needs a connection to the source's Kafka port.");
-        using var response = await asked;
-        return response.Message;
+        if (connection.VersionOf(key) <= newest)
+        {
+            using var response = await connection.AskAsync<T>(key, request, timeout, cancellation);
+            return response.Message;
+        }
+
+        if (connection is not WireConnection wire)
+        {
+            throw new NotSupportedException($"Version {newest} of {key} needs a connection to the source's Kafka port.");
+        }
+
+        using var olderResponse = await wire.AskAsync<T>(key, newest, request, timeout, cancellation);
+        return olderResponse.Message;
     }
 }

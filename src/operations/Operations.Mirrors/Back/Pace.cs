@@ -30,7 +30,12 @@ internal sealed class ByteRate(long? bytesPerSecond, TimeProvider time)
         lock (_lock)
         {
             var now = time.GetElapsedTime(_start);
-            _paidAt = (_paidAt > now ? _paidAt : now) + TimeSpan.FromSeconds((double)bytes / limit);
+            if (_paidAt < now)
+            {
+                _paidAt = now;
+            }
+
+            _paidAt += TimeSpan.FromSeconds((double)bytes / limit);
         }
     }
 }
@@ -63,21 +68,21 @@ internal sealed class Pace(ByteRate rate, TimeProvider time)
     /// <returns>False when the turn is over.</returns>
     public async ValueTask<bool> MayProceedAsync(bool hasOpenTransaction, CancellationToken cancellation)
     {
-        var spent = time.GetElapsedTime(_turnAt);
+        var elapsed = time.GetElapsedTime(_turnAt);
         if (hasOpenTransaction)
         {
-            return spent < LongTurn;
+            return elapsed < LongTurn;
         }
 
-        var debt = rate.Debt;
-        if (spent >= Turn || spent + debt >= Turn)
+        var throttleTime = rate.Debt;
+        if (elapsed >= Turn || elapsed + throttleTime >= Turn)
         {
             return false;
         }
 
-        if (debt > TimeSpan.Zero)
+        if (throttleTime > TimeSpan.Zero)
         {
-            await Task.Delay(debt, time, cancellation);
+            await Task.Delay(throttleTime, time, cancellation);
         }
 
         return true;

@@ -13,7 +13,7 @@ internal readonly record struct StoredBatch(RecordBatchHeader Header, ReadOnlyMe
     public ControlRecordType? Outcome => Header.IsControl && EndTransactionMarker.TryRead(Bytes.Span, out var marker) ? marker.Type : null;
 }
 
-/// <summary>Reads and writes whole batches at the leader of one partition. It repeats nothing: a new link finds a new leader.</summary>
+/// <summary>Reads and writes whole batches at the leader of one partition. It never retries: a new link finds a new leader.</summary>
 /// <param name="lane">The connections to use. Links that work at the same time need different lanes, because a fetch may wait.</param>
 internal sealed class PartitionLink(MilenaClient client, TopicDescription topic, int partition, int lane)
 {
@@ -43,8 +43,16 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         FetchAsync(offset, TimeSpan.Zero, readCommitted: true, cancellation);
 
     /// <summary>The batch that covers an offset; null if compaction has removed it.</summary>
-    public async Task<StoredBatch?> AtAsync(long offset, CancellationToken cancellation) =>
-        await FetchAsync(offset, TimeSpan.Zero, cancellation) is [var batch, ..] && batch.Header.BaseOffset <= offset ? batch : null;
+    public async Task<StoredBatch?> AtAsync(long offset, CancellationToken cancellation)
+    {
+        var batches = await FetchAsync(offset, TimeSpan.Zero, cancellation);
+        if (batches.Count == 0 || batches[0].Header.BaseOffset > offset)
+        {
+            return null;
+        }
+
+        return batches[0];
+    }
 
     /// <summary>Sends batches in order, without waiting for the responses in between.</summary>
     /// <returns>For each batch, the base offset that it got. A task fails with a <see cref="ClientException"/> if its batch is refused.</returns>
@@ -52,10 +60,10 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         IEnumerable<byte[]> batches, string? transactionalId, bool hasEpochs, CancellationToken cancellation)
     {
         var connection = await Cluster.ConnectAsync(Leader, ConnectionUse.Calls, cancellation, lane);
-        var newest = transactionalId is null || hasEpochs ? short.MaxValue : LastProduceWithoutEpochs;
-        return [.. batches.Select(batch => IsConditionalOnly ? RestoreAsync(connection, batch, cancellation) : SendAsync(batch))];
+        var maxVersion = transactionalId is null || hasEpochs ? short.MaxValue : LastProduceWithoutEpochs;
+        return [.. batches.Select(batch => IsConditionalOnly ? RestoreAsync(connection, batch, cancellation) : ProduceBatchAsync(batch))];
 
-        async Task<long> SendAsync(byte[] batch)
+        async Task<long> ProduceBatchAsync(byte[] batch)
         {
             RecordBatchHeader.SetBaseOffset(batch, 0);
             var request = new ProduceRequest
@@ -67,7 +75,7 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
                     [new() { Name = topic.Name, TopicId = topic.Id, PartitionData = [new() { Index = partition, Records = new(batch) }] }],
             };
             var response = await OlderVersions.RequestAsync<ProduceResponse>(
-                connection, ApiKey.Produce, newest, request, Cluster.Options.RequestTimeout, cancellation);
+                connection, ApiKey.Produce, maxVersion, request, Cluster.Options.RequestTimeout, cancellation);
             var result = response.Responses.Single().PartitionResponses.Single();
             if (result.ErrorCode != ErrorCode.None)
             {
@@ -90,9 +98,12 @@ internal sealed class PartitionLink(MilenaClient client, TopicDescription topic,
         };
         using var response = await connection.AskAsync<RestoreRecordsResponse>(ApiKey.RestoreRecords, request, timeout, cancellation);
         var error = response.Message.ErrorCode;
-        var reason = error == ErrorCode.TopicAuthorizationFailed
-            ? $"Its topic has {KeyIndexes.ConditionalOnlySetting}=true, so the mirror's user needs AlterConfigs on it, besides Write."
-            : response.Message.ErrorMessage;
+        var reason = response.Message.ErrorMessage;
+        if (error == ErrorCode.TopicAuthorizationFailed)
+        {
+            reason = $"Its topic has {KeyIndexes.ConditionalOnlySetting}=true, so the mirror's user needs AlterConfigs on it, besides Write.";
+        }
+
         if (error != ErrorCode.None || RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None)
         {
             throw new ClientException(error, $"The source rejects a batch: {error}. {reason}".TrimEnd());
