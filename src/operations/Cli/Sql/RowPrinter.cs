@@ -18,8 +18,8 @@ internal enum OutputFormat
 }
 
 /// <summary>Prints the rows of one query as they arrive.</summary>
-/// <param name="isPushQuery">Whether it is a push query, which waits for new rows.</param>
-internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettings settings, IReadOnlyList<SqlColumn> columns, bool isPushQuery)
+/// <param name="goesOn">Whether it is a push query, which waits for new rows.</param>
+internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettings settings, IReadOnlyList<SqlColumn> columns, bool goesOn)
 {
     /// <summary>How many rows are sampled to choose the column widths of a table.</summary>
     private const int MaxSample = 200;
@@ -74,7 +74,7 @@ internal sealed class RowPrinter(Screen screen, OutputFormat format, TableSettin
     /// </summary>
     public void Pause()
     {
-        var needsHeader = isPushQuery && _table is null && format == OutputFormat.Table;
+        var needsHeader = goesOn && _table is null && format == OutputFormat.Table;
         if (_sample.Count > 0 || needsHeader)
         {
             Show(hasAllRows: false);
