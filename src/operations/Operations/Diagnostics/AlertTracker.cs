@@ -33,24 +33,24 @@ public sealed class AlertTracker(TimeSpan hold, TimeProvider time)
     /// <summary>Updates the alerts from the current facts.</summary>
     public void Enter(Facts facts)
     {
-        using var held = _lock.EnterScope();
+        using var lockScope = _lock.EnterScope();
         var wallTime = time.GetUtcNow();
         var now = _clock.Now;
-        var missing = _alerts.Keys.ToHashSet();
+        var resolvedIds = _alerts.Keys.ToHashSet();
         foreach (var check in Checks.Health)
         {
             foreach (var finding in check.Check(facts))
             {
                 var id = $"{check.GetType().Name} {finding.About}".TrimEnd();
-                missing.Remove(id);
-                var before = _alerts.GetValueOrDefault(id);
-                var since = before?.Since ?? finding.Since ?? wallTime;
+                resolvedIds.Remove(id);
+                var previous = _alerts.GetValueOrDefault(id);
+                var since = previous?.Since ?? finding.Since ?? wallTime;
                 var age = since < wallTime ? wallTime - since : TimeSpan.Zero;
-                _alerts[id] = new Alert(id, finding, since) { BeganAt = before?.BeganAt ?? now - age };
+                _alerts[id] = new Alert(id, finding, since) { BeganAt = previous?.BeganAt ?? now - age };
             }
         }
 
-        foreach (var id in missing)
+        foreach (var id in resolvedIds)
         {
             if (_reported.ContainsKey(id))
             {
@@ -70,7 +70,7 @@ public sealed class AlertTracker(TimeSpan hold, TimeProvider time)
     /// <param name="grace">Added to the hold time.</param>
     public IReadOnlyList<Alert> Unreported(TimeSpan grace = default)
     {
-        using var held = _lock.EnterScope();
+        using var lockScope = _lock.EnterScope();
         return
         [
             .. _alerts.Values.Where(alert => IsUnreported(alert) && _clock.Now - (alert.EndedAt ?? alert.BeganAt) >= hold + grace)
@@ -81,8 +81,8 @@ public sealed class AlertTracker(TimeSpan hold, TimeProvider time)
     /// <param name="alert">One of <see cref="Unreported"/>.</param>
     public void MarkReported(Alert alert)
     {
-        // A look may have come while the alert was sent, and have ended or renewed it.
-        using var held = _lock.EnterScope();
+        // A check may have run while the alert was sent, and have ended or renewed it.
+        using var lockScope = _lock.EnterScope();
         if (alert.Until is null)
         {
             _reported[alert.Id] = alert.Finding.Danger;
@@ -98,6 +98,14 @@ public sealed class AlertTracker(TimeSpan hold, TimeProvider time)
         }
     }
 
-    private bool IsUnreported(Alert alert) =>
-        _reported.TryGetValue(alert.Id, out var danger) ? alert.Until is not null || alert.Finding.Danger > danger : alert.Until is null;
+    private bool IsUnreported(Alert alert)
+    {
+        var hasEnded = alert.Until is not null;
+        if (!_reported.TryGetValue(alert.Id, out var reportedDanger))
+        {
+            return !hasEnded;
+        }
+
+        return hasEnded || alert.Finding.Danger > reportedDanger;
+    }
 }

@@ -43,12 +43,12 @@ internal sealed class BrokerReader(AdminClient admin)
     }
 
     /// <summary>Finds out whether a leader responds, by a request that needs no rights on the cluster.</summary>
-    /// <param name="led">Partitions that the broker leads. Without any, it cannot be asked, and the metadata counts.</param>
-    public async Task<BrokerFacts> ProbeAsync(int id, IEnumerable<TopicPartition> led, CancellationToken deadline)
+    /// <param name="ledPartitions">Partitions that the broker leads. Without any, it cannot be asked, and the metadata counts.</param>
+    public async Task<BrokerFacts> ProbeAsync(int id, IEnumerable<TopicPartition> ledPartitions, CancellationToken deadline)
     {
         try
         {
-            var wanted = led.Take(1).ToDictionary(partition => partition, _ => OffsetSpec.Earliest);
+            var wanted = ledPartitions.Take(1).ToDictionary(partition => partition, _ => OffsetSpec.Earliest);
             var offsets = await admin.ListOffsetsAsync(wanted, cancellation: deadline).ConfigureAwait(false);
             var isSilent = offsets.Errors.Values.Any(error => error.Code != ErrorCode.UnknownTopicOrPartition && IsUnreachable(error));
             return new(id) { IsSilent = isSilent, AreDisksHidden = true };
@@ -65,13 +65,14 @@ internal sealed class BrokerReader(AdminClient admin)
     /// <returns>Null if there is no broker to ask.</returns>
     public async Task<Listing<T>?> ListAsync<T>(IEnumerable<BrokerFacts> brokers, string name, TimeSpan timeout, CancellationToken cancellation)
     {
-        // Two at most, so that a service that fails everywhere does not use up the time of a look.
+        // Two at most, so that a service that fails everywhere does not use up the time of a health check.
         Listing<T>? listing = null;
         foreach (var broker in brokers.Take(2))
         {
             var settings = await ResponseTimeout.OrNullAsync(within => SettingsAsync(broker.Id, [name], within), timeout, cancellation)
                 .ConfigureAwait(false);
-            listing = (settings is null ? null : NodeReport.Read<Listing<T>>(settings, name)) ?? new([], $"broker {broker.Id} does not respond.");
+            listing = settings is null ? null : NodeReport.Read<Listing<T>>(settings, name);
+            listing ??= new([], $"broker {broker.Id} does not respond.");
             if (listing.Problem is null)
             {
                 break;
@@ -81,15 +82,21 @@ internal sealed class BrokerReader(AdminClient admin)
         return listing;
     }
 
-    private static DirectoryFacts FactsOf(LogDirectory directory, string? reserve) =>
-        new(directory.Path, directory.Error is not null, directory.TotalBytes, directory.UsableBytes)
+    private static DirectoryFacts FactsOf(LogDirectory directory, string? reserve)
+    {
+        long? reservedBytes = null;
+        if (directory.TotalBytes is { } total && long.TryParse(reserve, CultureInfo.InvariantCulture, out var bytes))
         {
-            ReservedBytes = directory.TotalBytes is { } total && long.TryParse(reserve, CultureInfo.InvariantCulture, out var bytes)
-                ? DiskReserve.Of(bytes, total)
-                : null,
+            reservedBytes = DiskReserve.Of(bytes, total);
+        }
+
+        return new(directory.Path, directory.Error is not null, directory.TotalBytes, directory.UsableBytes)
+        {
+            ReservedBytes = reservedBytes,
             IsCordoned = directory.IsCordoned,
             Replicas = directory.Replicas,
         };
+    }
 
     /// <returns>Null if the broker has not responded.</returns>
     private async Task<BrokerFacts?> ReadOnceAsync(int id, IReadOnlyCollection<TopicPartition>? sized, CancellationToken cancellation)
@@ -103,7 +110,12 @@ internal sealed class BrokerReader(AdminClient admin)
         var directories = await admin.DescribeLogDirectoriesAsync([id], sized, cancellation).ConfigureAwait(false);
         var error = directories.Errors.GetValueOrDefault(id);
         var reserve = settings.GetValueOrDefault(DiskReserve.Setting)?.Value;
-        return IsUnreachable(error) ? null : new BrokerFacts(id)
+        if (IsUnreachable(error))
+        {
+            return null;
+        }
+
+        return new BrokerFacts(id)
         {
             Report = NodeReport.Read<NodeReport>(settings, NodeReports.Node),
             LeftTierStore = settings.GetValueOrDefault(LeftTierStore.Setting)?.Value,
@@ -118,9 +130,12 @@ internal sealed class BrokerReader(AdminClient admin)
     {
         var resource = ConfigResource.Broker(broker);
         var results = await admin.DescribeConfigsAsync([resource], names, cancellation: cancellation).ConfigureAwait(false);
-        return IsUnreachable(results.Errors.GetValueOrDefault(resource))
-            ? null
-            : results.Values.GetValueOrDefault(resource, Refused);
+        if (IsUnreachable(results.Errors.GetValueOrDefault(resource)))
+        {
+            return null;
+        }
+
+        return results.Values.GetValueOrDefault(resource, Refused);
     }
 
     private static bool IsUnreachable(ClientException? error) => error is { IsRetriable: true } or { Code: ErrorCode.BrokerNotAvailable };

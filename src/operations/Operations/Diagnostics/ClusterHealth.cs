@@ -46,17 +46,28 @@ public sealed class ClusterHealth
 
     public HealthState OfTopic(string name) => _topics.Contains(name) ? new(_byTopic[name]) : HealthState.Unknown;
 
-    public HealthState OfPartition(TopicPartition partition) => _topics.Contains(partition.Topic)
-        ? new(_byTopic[partition.Topic].Where(symptom => symptom.Partition == partition))
-        : HealthState.Unknown;
+    public HealthState OfPartition(TopicPartition partition)
+    {
+        if (!_topics.Contains(partition.Topic))
+        {
+            return HealthState.Unknown;
+        }
+
+        return new(_byTopic[partition.Topic].Where(symptom => symptom.Partition == partition));
+    }
 
     private static IEnumerable<Symptom> Unconfirmed(Facts facts)
     {
         var isStale = !facts.IsMetadataConfirmed;
-        var silent = facts.Brokers.Where(broker => broker.IsSilent).Select(broker => broker.Id).ToHashSet();
+        var silentBrokers = facts.Brokers.Where(broker => broker.IsSilent).Select(broker => broker.Id).ToHashSet();
         var partitions = facts.Partitions()
-            .Where(partition => isStale || partition.State.InSyncReplicas.Any(silent.Contains))
+            .Where(partition => isStale || partition.State.InSyncReplicas.Any(silentBrokers.Contains))
             .Select(partition => new Symptom(SymptomKind.Unknown, Partition: partition.Name));
-        return isStale ? partitions.Concat(facts.Brokers.Select(broker => new Symptom(SymptomKind.Unknown, broker.Id))) : partitions;
+        if (!isStale)
+        {
+            return partitions;
+        }
+
+        return partitions.Concat(facts.Brokers.Select(broker => new Symptom(SymptomKind.Unknown, broker.Id)));
     }
 }

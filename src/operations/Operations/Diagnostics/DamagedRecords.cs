@@ -10,7 +10,8 @@ internal sealed class DamagedRecords : ICheck
         from broker in facts.Brokers
         from damage in broker.Report?.Damage ?? []
         let canBeCopied = damage.HasOtherReplicas && !IsDamagedElsewhere(facts, broker.Id, damage)
-        select new Finding(canBeCopied && !damage.IsLost ? Danger.Warning : Danger.Serious, Problem(broker.Id, damage), Remedy(damage, canBeCopied))
+        let danger = canBeCopied && !damage.IsLost ? Danger.Warning : Danger.Serious
+        select new Finding(danger, Problem(broker.Id, damage), Remedy(damage, canBeCopied))
         {
             About = $"{broker.Id} {damage.Partition} {damage.From}",
             Subject = Subject.Broker(broker.Id),
@@ -23,11 +24,12 @@ internal sealed class DamagedRecords : ICheck
         return new(damage.Partition[..dash], int.Parse(damage.Partition.AsSpan(dash + 1), CultureInfo.InvariantCulture));
     }
 
-    private static Symptom SymptomOf(BrokerFacts broker, TopicPartition partition) => new(
-        SymptomKind.Damaged,
-        broker.Id,
-        broker.Directories.FirstOrDefault(directory => directory.Replicas.Any(replica => replica.Partition == partition && !replica.IsFuture))?.Path,
-        partition);
+    private static Symptom SymptomOf(BrokerFacts broker, TopicPartition partition)
+    {
+        var directory = broker.Directories.FirstOrDefault(
+            candidate => candidate.Replicas.Any(replica => replica.Partition == partition && !replica.IsFuture));
+        return new(SymptomKind.Damaged, broker.Id, directory?.Path, partition);
+    }
 
     private static bool IsDamagedElsewhere(Facts facts, int brokerId, DamageFacts damage) =>
         facts.Brokers.Where(broker => broker.Id != brokerId).SelectMany(broker => broker.Report?.Damage ?? [])

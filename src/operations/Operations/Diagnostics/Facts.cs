@@ -49,25 +49,34 @@ public sealed record Facts
     /// False if leaders, ISRs and fenced brokers may be out of date: a broker without a quorum goes on serving the metadata that it has. Where the
     /// client may not see the quorum, the only sign of that is a silent broker that is not fenced.
     /// </summary>
-    public bool IsMetadataConfirmed => Problem is null && Brokers.Any(broker => broker.Responds) && !Brokers.Any(broker => broker.IsCutOff)
-        && (QuorumLeader is { } leader ? leader >= 0 : !Brokers.Any(broker => broker.IsSilent));
+    public bool IsMetadataConfirmed
+    {
+        get
+        {
+            if (Problem is not null || !Brokers.Any(broker => broker.Responds) || Brokers.Any(broker => broker.IsCutOff))
+            {
+                return false;
+            }
+
+            return QuorumLeader is { } leader ? leader >= 0 : !Brokers.Any(broker => broker.IsSilent);
+        }
+    }
 
     /// <summary>Fills in from earlier facts what the cluster does not report now, so that a problem does not seem resolved.</summary>
-    public Facts Following(Facts before) => this with
+    public Facts Following(Facts before)
     {
-        Groups = GroupsProblem is null ? GroupsAfter(before.Groups) : before.Groups,
-        Connectors = (Connectors with { Problem = Connectors.Problem ?? Lost(before, node => node.HasConnectors) }).Following(before.Connectors),
-        Queries = (Queries with { Problem = Queries.Problem ?? Lost(before, node => node.HasQueries) }).Following(before.Queries),
-        Mirrors = Mirrors.Following(before.Mirrors),
-        Brokers =
-        [
-            .. Brokers.Select(broker => before.Brokers.FirstOrDefault(facts => facts.Id == broker.Id) is not { } earlier ? broker : broker with
-            {
-                Directories = broker.Directories.Count > 0 ? broker.Directories : earlier.Directories,
-                Report = broker.Responds ? broker.Report : earlier.Report,
-            }),
-        ],
-    };
+        var groups = GroupsProblem is null ? GroupsAfter(before.Groups) : before.Groups;
+        var connectorsProblem = Connectors.Problem ?? Lost(before, node => node.HasConnectors);
+        var queriesProblem = Queries.Problem ?? Lost(before, node => node.HasQueries);
+        return this with
+        {
+            Groups = groups,
+            Connectors = (Connectors with { Problem = connectorsProblem }).Following(before.Connectors),
+            Queries = (Queries with { Problem = queriesProblem }).Following(before.Queries),
+            Mirrors = Mirrors.Following(before.Mirrors),
+            Brokers = [.. Brokers.Select(broker => FillInFromEarlierFacts(broker, before))],
+        };
+    }
 
     internal IEnumerable<(TopicPartition Name, PartitionDescription State, TopicFacts Topic)> Partitions() =>
         from topic in Topics
@@ -95,14 +104,31 @@ public sealed record Facts
         return Groups.Where(group => group.Members > 0 || !group.Lag.Partitions.Any(partition => mirrored.Contains(partition.Partition.Topic)));
     }
 
-    /// <summary>Says so where the only nodes with a service are away. Its connectors or queries then run nowhere, and none reports them.</summary>
+    private static BrokerFacts FillInFromEarlierFacts(BrokerFacts broker, Facts before)
+    {
+        if (before.Brokers.FirstOrDefault(facts => facts.Id == broker.Id) is not { } earlier)
+        {
+            return broker;
+        }
+
+        var directories = broker.Directories.Count > 0 ? broker.Directories : earlier.Directories;
+        var report = broker.Responds ? broker.Report : earlier.Report;
+        return broker with { Directories = directories, Report = report };
+    }
+
+    /// <summary>Null unless all nodes with a service are down. No node then runs or reports its connectors or queries.</summary>
     private string? Lost(Facts before, Func<NodeReport, bool> serves)
     {
-        var away = Brokers.Where(broker => !broker.Responds).Select(broker => broker.Id).ToHashSet();
-        return !Brokers.Any(broker => broker.Report is { } report && serves(report))
-            && before.Brokers.FirstOrDefault(broker => away.Contains(broker.Id) && broker.Report is { } report && serves(report)) is { } lost
-                ? $"broker {lost.Id}, which runs them, does not respond."
-                : null;
+        if (Brokers.Any(HasService))
+        {
+            return null;
+        }
+
+        var downIds = Brokers.Where(broker => !broker.Responds).Select(broker => broker.Id).ToHashSet();
+        var lost = before.Brokers.FirstOrDefault(broker => downIds.Contains(broker.Id) && HasService(broker));
+        return lost is null ? null : $"broker {lost.Id}, which runs them, does not respond.";
+
+        bool HasService(BrokerFacts broker) => broker.Report is { } report && serves(report);
     }
 
     /// <summary>
@@ -111,18 +137,27 @@ public sealed record Facts
     /// </summary>
     private IReadOnlyList<GroupFacts> GroupsAfter(IReadOnlyList<GroupFacts> before)
     {
-        var silent = Partitions().Where(partition => partition.State.Leader is null).Select(partition => partition.Name).ToHashSet();
-        if (silent.Count == 0)
+        var leaderless = Partitions().Where(partition => partition.State.Leader is null).Select(partition => partition.Name).ToHashSet();
+        if (leaderless.Count == 0)
         {
             return Groups;
         }
 
-        var hidesGroups = silent.Any(partition => partition.Topic == TopicNames.ConsumerOffsets);
+        var hidesGroups = leaderless.Any(partition => partition.Topic == TopicNames.ConsumerOffsets);
         var reported = Groups.ToDictionary(group => group.Lag.Group);
-        var kept = before.Where(group => reported.TryGetValue(group.Lag.Group, out var now)
-            ? now.Lag.Records < group.Lag.Records && now.Lag.Partitions.Any(partition => silent.Contains(partition.Partition))
-            : hidesGroups).ToDictionary(group => group.Lag.Group);
+        var kept = before.Where(IsAffected).ToDictionary(group => group.Lag.Group);
         return [.. Groups.Where(group => !kept.ContainsKey(group.Lag.Group)), .. kept.Values];
+
+        bool IsAffected(GroupFacts earlier)
+        {
+            if (!reported.TryGetValue(earlier.Lag.Group, out var current))
+            {
+                return hidesGroups;
+            }
+
+            return current.Lag.Records < earlier.Lag.Records
+                && current.Lag.Partitions.Any(partition => leaderless.Contains(partition.Partition));
+        }
     }
 }
 

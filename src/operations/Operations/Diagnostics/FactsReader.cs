@@ -25,7 +25,7 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
     /// <summary>How long a service, or the coordinators, may take to respond.</summary>
     private static readonly TimeSpan Timeout = ResponseTimeout.FromSeconds(10);
 
-    /// <summary>The most groups whose unread records are read in one look, to learn their age.</summary>
+    /// <summary>The most groups whose unread records are read in one check, to learn their age.</summary>
     private const int MaxAged = 200;
 
     private readonly AdminClient _admin = client.Admin;
@@ -45,23 +45,24 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
         var connectors = ConnectorsAsync(responding, cancellation);
         var queries = QueriesAsync(responding, cancellation);
         var limits = responding.Select(broker => broker.Report?.Limits).OfType<LagLimits>().FirstOrDefault(LagLimits.Default);
-        var resources = facts.Topics.Select(topic => ConfigResource.Topic(topic.Topic.Name))
-            .Concat(security is null ? [] : responding.Select(broker => ConfigResource.Broker(broker.Id)));
-        var settings =
-            (await _admin.DescribeConfigsAsync(resources, security is null ? Needed : null, cancellation: cancellation).ConfigureAwait(false)).Values;
+
+        var settings = await ReadSettingsAsync(facts.Topics, responding, cancellation).ConfigureAwait(false);
         var topics = facts.Topics
             .Select(topic => topic with { Settings = ValuesOf(settings.GetValueOrDefault(ConfigResource.Topic(topic.Topic.Name))) })
             .ToList();
-        var led = facts.ReachablePartitions();
-        var tier = WithoutTierAsync(topics, led, cancellation);
+
+        var reachable = facts.ReachablePartitions();
+        var tierRequest = WithoutTierAsync(topics, reachable, cancellation);
         var numbers = await Numbers.RequestAsync(_admin, facts, cancellation).ConfigureAwait(false);
+
         // After the first offsets: a group that is read before them could seem to have missed what retention has deleted since.
-        var reading = lacksQuorum ? Task.FromResult<(IReadOnlyList<GroupFacts>, string?)>(([], NoQuorum)) : GroupsAsync(limits, cancellation);
-        var withoutTier = await tier.ConfigureAwait(false);
+        var groupsRequest = lacksQuorum ? Task.FromResult<(IReadOnlyList<GroupFacts>, string?)>(([], NoQuorum)) : GroupsAsync(limits, cancellation);
+        var withoutTier = await tierRequest.ConfigureAwait(false);
+
         // Skip topics whose tiered storage is unavailable: a lookup of their old records by time would fail too.
-        var growing = await GrowingAsync(topics, [.. led.Where(partition => !withoutTier.Contains(partition.Topic))], numbers, cancellation)
+        var growthShares = await GrowingAsync(topics, [.. reachable.Where(partition => !withoutTier.Contains(partition.Topic))], numbers, cancellation)
             .ConfigureAwait(false);
-        var (groups, problem) = await reading.ConfigureAwait(false);
+        var (groups, problem) = await groupsRequest.ConfigureAwait(false);
         return facts with
         {
             Machine = machine,
@@ -74,19 +75,34 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
             Groups = groups,
             GroupsProblem = problem,
             WithoutTier = withoutTier,
-            Brokers = await Task.WhenAll(facts.Brokers.Join(facts.Cluster.Brokers, broker => broker.Id, broker => broker.Id, CompleteAsync))
+            Brokers = await Task.WhenAll(facts.Brokers.Join(facts.Cluster.Brokers, broker => broker.Id, broker => broker.Id, CompleteBrokerAsync))
                 .ConfigureAwait(false),
         };
 
-        async Task<BrokerFacts> CompleteAsync(BrokerFacts broker, BrokerDescription address) => broker with
+        async Task<BrokerFacts> CompleteBrokerAsync(BrokerFacts broker, BrokerDescription address) => broker with
         {
             Versions = broker.Responds && _transport is { } tcp ? await VersionsAsync(tcp, address, cancellation).ConfigureAwait(false) : null,
             Settings = SettingsOf(address, settings.GetValueOrDefault(ConfigResource.Broker(broker.Id))),
-            Directories = [.. broker.Directories.Select(directory => directory with { GrowthPerHour = GrowthOf(directory) })],
+            Directories = [.. broker.Directories.Select(directory => directory with { GrowthPerHour = EstimateHourlyGrowth(directory) })],
         };
 
-        double? GrowthOf(DirectoryFacts directory) =>
-            growing is null ? null : directory.Replicas.Sum(replica => replica.SizeBytes * growing.GetValueOrDefault(replica.Partition));
+        double? EstimateHourlyGrowth(DirectoryFacts directory) =>
+            growthShares is null ? null : directory.Replicas.Sum(replica => replica.SizeBytes * growthShares.GetValueOrDefault(replica.Partition));
+    }
+
+    private async Task<IReadOnlyDictionary<ConfigResource, IReadOnlyDictionary<string, ConfigEntry>>> ReadSettingsAsync(
+        IReadOnlyList<TopicFacts> topics, List<BrokerFacts> brokers, CancellationToken cancellation)
+    {
+        var isPeriodic = security is null;
+        var resources = topics.Select(topic => ConfigResource.Topic(topic.Topic.Name));
+        if (!isPeriodic)
+        {
+            resources = resources.Concat(brokers.Select(broker => ConfigResource.Broker(broker.Id)));
+        }
+
+        var names = isPeriodic ? Needed : null;
+        var results = await _admin.DescribeConfigsAsync(resources, names, cancellation: cancellation).ConfigureAwait(false);
+        return results.Values;
     }
 
     private Dictionary<string, string> SettingsOf(BrokerDescription broker, IReadOnlyDictionary<string, ConfigEntry>? settings)
@@ -96,8 +112,13 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
         {
             // The broker got its address from another setting. Use the advertised address, and this client's protocol, which shows
             // whether a login is needed.
-            values[Listeners] =
-                $"{(security.Sasl is not null ? "SASL_SSL" : security.Tls is not null ? "SSL" : "PLAINTEXT")}://{broker.Host}:{broker.Port}";
+            var protocol = security switch
+            {
+                { Sasl: not null } => "SASL_SSL",
+                { Tls: not null } => "SSL",
+                _ => "PLAINTEXT",
+            };
+            values[Listeners] = $"{protocol}://{broker.Host}:{broker.Port}";
         }
 
         return values;
@@ -109,7 +130,7 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
     /// <summary>The share of each partition that was written in the last hour.</summary>
     /// <returns>Omits partitions that already delete old records, because they do not grow. Null if the brokers did not report offsets.</returns>
     private async Task<Dictionary<TopicPartition, double>?> GrowingAsync(
-        List<TopicFacts> topics, List<TopicPartition> led, Numbers numbers, CancellationToken cancellation)
+        List<TopicFacts> topics, List<TopicPartition> reachable, Numbers numbers, CancellationToken cancellation)
     {
         if (numbers is not { First: { } first, End: { } end })
         {
@@ -120,46 +141,64 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
             .Where(topic => topic.Settings.GetValueOrDefault("cleanup.policy")?.Contains("compact", StringComparison.Ordinal) is true)
             .Select(topic => topic.Topic.Name)
             .ToHashSet();
-        var growing = led
+        var growing = reachable
             .Where(partition => !compacted.Contains(partition.Topic) && first.GetValueOrDefault(partition)?.Offset == 0
                 && end.GetValueOrDefault(partition)?.Offset > 0)
             .ToList();
         var hourAgo = OffsetSpec.At(DateTimeOffset.UtcNow.AddHours(-1));
-        var then = await _admin.ListOffsetsAsync(growing.ToDictionary(partition => partition, _ => hourAgo), cancellation: cancellation)
+        var offsetsHourAgo = await _admin.ListOffsetsAsync(growing.ToDictionary(partition => partition, _ => hourAgo), cancellation: cancellation)
             .ConfigureAwait(false);
-        return then.Values.Where(pair => pair.Value.Offset is not null)
+        return offsetsHourAgo.Values.Where(pair => pair.Value.Offset is not null)
             .ToDictionary(pair => pair.Key, pair => 1 - ((double)pair.Value.Offset!.Value / end[pair.Key].Offset!.Value));
     }
 
-    private async Task<Listing<ConnectorFacts>> ConnectorsAsync(List<BrokerFacts> brokers, CancellationToken cancellation) =>
-        await _brokers.ListAsync<ConnectorFacts>(
-            brokers.Where(broker => broker.Report is { HasConnectors: true }), NodeReports.Connectors, Timeout, cancellation).ConfigureAwait(false)
-        ?? (work is null ? new([]) : (await work.ConnectorsAsync(cancellation).ConfigureAwait(false)).Select(ConnectorFacts.Of));
+    private async Task<Listing<ConnectorFacts>> ConnectorsAsync(List<BrokerFacts> brokers, CancellationToken cancellation)
+    {
+        var hosts = brokers.Where(broker => broker.Report is { HasConnectors: true });
+        var reported = await _brokers.ListAsync<ConnectorFacts>(hosts, NodeReports.Connectors, Timeout, cancellation)
+            .ConfigureAwait(false);
+        if (reported is null && work is not null)
+        {
+            var connectors = await work.ConnectorsAsync(cancellation).ConfigureAwait(false);
+            return connectors.Select(ConnectorFacts.Of);
+        }
 
-    private async Task<Listing<QueryFacts>> QueriesAsync(List<BrokerFacts> brokers, CancellationToken cancellation) =>
-        await _brokers.ListAsync<QueryFacts>(
-            brokers.Where(broker => broker.Report is { HasQueries: true }), NodeReports.Queries, Timeout, cancellation).ConfigureAwait(false)
-        ?? (work is null ? new([]) : (await work.QueriesAsync(cancellation).ConfigureAwait(false)).Select(QueryFacts.Of));
+        return reported ?? new([]);
+    }
+
+    private async Task<Listing<QueryFacts>> QueriesAsync(List<BrokerFacts> brokers, CancellationToken cancellation)
+    {
+        var hosts = brokers.Where(broker => broker.Report is { HasQueries: true });
+        var reported = await _brokers.ListAsync<QueryFacts>(hosts, NodeReports.Queries, Timeout, cancellation)
+            .ConfigureAwait(false);
+        if (reported is null && work is not null)
+        {
+            var queries = await work.QueriesAsync(cancellation).ConfigureAwait(false);
+            return queries.Select(QueryFacts.Of);
+        }
+
+        return reported ?? new([]);
+    }
 
     /// <summary>
     /// Finds the topics whose tiered storage is unavailable. Brokers report the latest tiered offset only if they can use the storage.
     /// </summary>
-    private async Task<IReadOnlyList<string>> WithoutTierAsync(List<TopicFacts> topics, List<TopicPartition> led, CancellationToken cancellation)
+    private async Task<IReadOnlyList<string>> WithoutTierAsync(List<TopicFacts> topics, List<TopicPartition> reachable, CancellationToken cancellation)
     {
         var tiered = topics.Where(topic => topic.Settings.GetValueOrDefault("remote.storage.enable") == "true")
             .Select(topic => topic.Topic.Name)
             .ToHashSet();
-        var asked = led.Where(partition => tiered.Contains(partition.Topic)).ToDictionary(partition => partition, _ => OffsetSpec.LatestTiered);
-        if (asked.Count == 0)
+        var offsetSpecs = reachable.Where(partition => tiered.Contains(partition.Topic)).ToDictionary(partition => partition, _ => OffsetSpec.LatestTiered);
+        if (offsetSpecs.Count == 0)
         {
             return [];
         }
 
-        using var within = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        within.CancelAfter(Timeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(Timeout);
         try
         {
-            var results = await _admin.ListOffsetsAsync(asked, cancellation: within.Token).ConfigureAwait(false);
+            var results = await _admin.ListOffsetsAsync(offsetSpecs, cancellation: deadline.Token).ConfigureAwait(false);
             var failed = results.Errors.Where(error => error.Value.Code == ErrorCode.OffsetNotAvailable).Select(error => error.Key.Topic);
             return [.. failed.Distinct().Order(StringComparer.Ordinal)];
         }
@@ -174,17 +213,17 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
     /// </summary>
     private async Task<(IReadOnlyList<GroupFacts> Groups, string? Problem)> GroupsAsync(LagLimits limits, CancellationToken cancellation)
     {
-        using var within = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        within.CancelAfter(Timeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(Timeout);
         try
         {
-            var groups = (await _admin.ListGroupsAsync(cancellation: within.Token).ConfigureAwait(false)).Select(group => group.Id).ToList();
-            var lags = (await client.LagOfGroupsAsync(groups, cancellation: within.Token).ConfigureAwait(false)).Values.ToList();
+            var groups = (await _admin.ListGroupsAsync(cancellation: deadline.Token).ConfigureAwait(false)).Select(group => group.Id).ToList();
+            var lags = (await client.LagOfGroupsAsync(groups, cancellation: deadline.Token).ConfigureAwait(false)).Values.ToList();
             var behind = lags.FindAll(lag => lag.Records > 0);
-            var described = (await _admin.DescribeGroupsAsync(behind.ConvertAll(lag => lag.Group), cancellation: within.Token).ConfigureAwait(false))
+            var described = (await _admin.DescribeGroupsAsync(behind.ConvertAll(lag => lag.Group), cancellation: deadline.Token).ConfigureAwait(false))
                 .Values;
-            var aged = limits.Age is { } age ? await OlderThanAsync(behind, DateTimeOffset.UtcNow - age, cancellation).ConfigureAwait(false) : [];
-            var all = aged.UnionBy(lags, lag => lag.Group).OrderBy(lag => lag.Group, StringComparer.Ordinal);
+            var lagsWithTimes = limits.Age is { } age ? await OlderThanAsync(behind, DateTimeOffset.UtcNow - age, cancellation).ConfigureAwait(false) : [];
+            var all = lagsWithTimes.UnionBy(lags, lag => lag.Group).OrderBy(lag => lag.Group, StringComparer.Ordinal);
             return ([.. all.Select(lag => new GroupFacts(described.GetValueOrDefault(lag.Group)?.Members.Count, lag))], null);
         }
         catch (Exception e) when (e is ClientException or OperationCanceledException && !cancellation.IsCancellationRequested)
@@ -200,24 +239,30 @@ public sealed class FactsReader(MilenaClient client, SecurityOptions? security, 
     /// </remarks>
     private async Task<IReadOnlyList<GroupLag>> OlderThanAsync(List<GroupLag> lags, DateTimeOffset time, CancellationToken cancellation)
     {
-        using var within = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        within.CancelAfter(Timeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(Timeout);
         try
         {
             var unread = lags.SelectMany(lag => lag.Partitions).Where(lag => lag.Records > 0).Select(lag => lag.Partition).ToHashSet();
-            var young = await PartitionOffsets.FindAsync(client, unread, OffsetSpec.At(time), within.Token).ConfigureAwait(false);
-            bool IsOld(PartitionLag one) => one.Records > 0 && one.Committed < young.GetValueOrDefault(one.Partition, long.MaxValue);
-            var old = lags.Where(lag => lag.Partitions.Any(IsOld)).OrderByDescending(lag => lag.Records).Take(MaxAged).ToList();
-            var read = await UnreadRecords.FindTimesAsync(
-                client, old.ConvertAll(lag => new GroupLag(lag.Group, [.. lag.Partitions.Where(IsOld)])), within.Token).ConfigureAwait(false);
-            return [.. old.Zip(read,
-                (lag, times) => new GroupLag(lag.Group, [.. times.Partitions.UnionBy(lag.Partitions, partitionLag => partitionLag.Partition)]))];
+            var offsetsAtTime = await PartitionOffsets.FindAsync(client, unread, OffsetSpec.At(time), deadline.Token).ConfigureAwait(false);
+            bool IsOld(PartitionLag lag) => lag.Records > 0 && lag.Committed < offsetsAtTime.GetValueOrDefault(lag.Partition, long.MaxValue);
+
+            var oldLags = lags.Where(lag => lag.Partitions.Any(IsOld))
+                .OrderByDescending(lag => lag.Records)
+                .Take(MaxAged)
+                .ToList();
+            var lagsToRead = oldLags.ConvertAll(lag => new GroupLag(lag.Group, [.. lag.Partitions.Where(IsOld)]));
+            var timedLags = await UnreadRecords.FindTimesAsync(client, lagsToRead, deadline.Token).ConfigureAwait(false);
+            return [.. oldLags.Zip(timedLags, MergeTimes)];
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             // The ages stay unknown. What holds up the brokers has a finding of its own.
             return [];
         }
+
+        static GroupLag MergeTimes(GroupLag lag, GroupLag timed) =>
+            new(lag.Group, [.. timed.Partitions.UnionBy(lag.Partitions, partitionLag => partitionLag.Partition)]);
     }
 
     /// <summary>The version ranges of all APIs that a broker supports. They distinguish brokers of different releases.</summary>

@@ -123,19 +123,24 @@ public static class Checks
     /// <summary>A name as one word of a shell's command, so that a remedy can be pasted whatever the name holds.</summary>
     internal static string Word(string name)
     {
-        var word = name.Length > 0 && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.')
-            ? name
-            : $"'{name.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+        var isShellSafe = name.Length > 0
+            && name.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.');
+        var word = isShellSafe ? name : $"'{name.Replace("'", @"'\''", StringComparison.Ordinal)}'";
         return name.StartsWith('-') ? $"-- {word}" : word;
     }
 
     /// <summary>Another program's message, ended so that a sentence can follow it.</summary>
-    internal static string Sentence(string message) => message.TrimEnd() is [.., '.' or '!' or '?' or '…'] whole ? whole : $"{message.TrimEnd()}.";
+    internal static string Sentence(string message)
+    {
+        var trimmed = message.TrimEnd();
+        return trimmed is [.., '.' or '!' or '?' or '…'] ? trimmed : $"{trimmed}.";
+    }
 
     /// <summary>Lists the first names and the number of the remaining ones.</summary>
     public static string Names(IReadOnlyCollection<string> names)
     {
-        const int shown = 5;
-        return $"{string.Join(", ", names.Take(shown))}{(names.Count > shown ? $" and {names.Count - shown} more" : "")}";
+        const int maxNames = 5;
+        var firstNames = string.Join(", ", names.Take(maxNames));
+        return names.Count > maxNames ? $"{firstNames} and {names.Count - maxNames} more" : firstNames;
     }
 }

@@ -26,63 +26,120 @@ internal sealed class LateGroups : ICheck
     }
 
     /// <summary>Whether a group has the name of a connector's or query's, and no node could say whose it is.</summary>
-    internal static bool SeemsOwned(Facts facts, string group) =>
-        group.StartsWith("connect-", StringComparison.Ordinal)
-            ? facts.Connectors.Problem is not null || !facts.Brokers.Any(broker => broker.Report is { HasConnectors: true })
-            : group.StartsWith("_confluent-ksql-", StringComparison.Ordinal)
-                && (facts.Queries.Problem is not null || !facts.Brokers.Any(broker => broker.Report is { HasQueries: true }));
+    internal static bool SeemsOwned(Facts facts, string group)
+    {
+        if (group.StartsWith("connect-", StringComparison.Ordinal))
+        {
+            return facts.Connectors.Problem is not null
+                || !facts.Brokers.Any(broker => broker.Report is { HasConnectors: true });
+        }
+
+        if (group.StartsWith("_confluent-ksql-", StringComparison.Ordinal))
+        {
+            return facts.Queries.Problem is not null
+                || !facts.Brokers.Any(broker => broker.Report is { HasQueries: true });
+        }
+
+        return false;
+    }
 
     private static Finding? Astray(Facts facts, GroupFacts group, GroupOwner? owner)
     {
         var lag = group.Lag;
         var describe = $"milena group describe {Checks.Word(lag.Group)}";
-        // One offset may be no more than the marker of a transaction.
-        return lag.Partitions.FirstOrDefault(partition => partition.Committed > partition.End) is { Partition: var beyond }
-            ? new Finding(
+        if (lag.Partitions.FirstOrDefault(partition => partition.Committed > partition.End) is { Partition: var beyond })
+        {
+            return new Finding(
                 Danger.Warning,
                 $"{NameOf(lag, owner)} has an offset beyond the end of {beyond.Topic}-{beyond.Partition}, and will skip records or read them again.",
-                $"Stop its consumers, and reset its offsets to where they have to continue. To see the offsets: {describe}")
-            : lag.Partitions.FirstOrDefault(partition => partition.Committed
-                + 1 < facts.Starts.GetValueOrDefault(partition.Partition)) is { Partition: var cut }
-                ? new Finding(
-                    Danger.Warning,
-                    $"{NameOf(lag, owner)} has missed records of {cut.Topic}-{cut.Partition}: they were deleted before it read them.",
-                    owner is null && group.Members == 0
-                        ? RemedyWithoutMembers(facts, lag.Group)
-                        : $"Raise the topic's retention, or give it more consumers. The alert ends with the next commit: {describe}")
-                : null;
+                $"Stop its consumers, and reset its offsets to where they have to continue. To see the offsets: {describe}");
+        }
+
+        // A gap of one offset may be only a transaction marker.
+        var beforeLogStart = lag.Partitions.FirstOrDefault(
+            partition => partition.Committed + 1 < facts.Starts.GetValueOrDefault(partition.Partition));
+        if (beforeLogStart is null)
+        {
+            return null;
+        }
+
+        var missed = beforeLogStart.Partition;
+        var problem = $"{NameOf(lag, owner)} has missed records of {missed.Topic}-{missed.Partition}: they were deleted before it read them.";
+        if (owner is null && group.Members == 0)
+        {
+            return new Finding(Danger.Warning, problem, RemedyWithoutMembers(facts, lag.Group));
+        }
+
+        return new Finding(
+            Danger.Warning,
+            problem,
+            $"Raise the topic's retention, or give it more consumers. The alert ends with the next commit: {describe}");
     }
 
     private static Finding? Late(Facts facts, GroupFacts group, GroupOwner? owner)
     {
         var lag = group.Lag;
-        var limits = facts.Limits;
-        // A sink commits when it has written a whole file, which may rightly take hours. The figures stay out of the sentence, so that it stays
-        // the same while the problem lasts.
-        var late = lag.Records > limits.Records ? $"a lag of more than {limits.Records} records"
-            : owner?.Subject.Kind != SubjectKind.Connector && lag.Age(facts.At) > limits.Age
-                ? $"a time lag of more than {TextOf(limits.Age!.Value)}"
-            : null;
+        if (DescribeExceededLimit(facts, lag, owner) is not { } excess)
+        {
+            return null;
+        }
+
         var name = NameOf(lag, owner);
         var word = Checks.Word(lag.Group);
-        return late is null ? null
-            : owner is not null
-                ? new(Danger.Warning, $"{name} has {late}.", $"It needs more tasks or nodes if it does not catch up: milena group describe {word}")
-            : group.Members != 0
-                ? new(Danger.Warning, $"{name} has {late}.", $"See whether its consumers run and keep up: milena group describe {word}")
-            : new(Danger.Warning, $"{name} has no members, and {late}.", RemedyWithoutMembers(facts, lag.Group));
+        if (owner is not null)
+        {
+            return new(Danger.Warning, $"{name} has {excess}.", $"It needs more tasks or nodes if it does not catch up: milena group describe {word}");
+        }
+
+        if (group.Members != 0)
+        {
+            return new(Danger.Warning, $"{name} has {excess}.", $"See whether its consumers run and keep up: milena group describe {word}");
+        }
+
+        return new(Danger.Warning, $"{name} has no members, and {excess}.", RemedyWithoutMembers(facts, lag.Group));
     }
 
-    private static string RemedyWithoutMembers(Facts facts, string group) => SeemsOwned(facts, group)
-        ? "By its name it belongs to a connector or query. Start the service that runs it."
-        : $"Start its consumers. {Deleting} If none will come back: milena group delete {Checks.Word(group)}";
+    /// <summary>Names the limit and not the lag, so that the text stays the same while the problem lasts.</summary>
+    private static string? DescribeExceededLimit(Facts facts, GroupLag lag, GroupOwner? owner)
+    {
+        var limits = facts.Limits;
+        if (lag.Records > limits.Records)
+        {
+            return $"a lag of more than {limits.Records} records";
+        }
+
+        // A sink commits when it has written a whole file, which may rightly take hours.
+        if (owner?.Subject.Kind != SubjectKind.Connector && limits.Age is { } maxAge && lag.Age(facts.At) > maxAge)
+        {
+            return $"a time lag of more than {TextOf(maxAge)}";
+        }
+
+        return null;
+    }
+
+    private static string RemedyWithoutMembers(Facts facts, string group)
+    {
+        if (SeemsOwned(facts, group))
+        {
+            return "By its name it belongs to a connector or query. Start the service that runs it.";
+        }
+
+        return $"Start its consumers. {Deleting} If none will come back: milena group delete {Checks.Word(group)}";
+    }
 
     private static string NameOf(GroupLag lag, GroupOwner? owner) =>
         owner is { Subject: var (kind, name) } ? $"The {kind.ToString().ToLowerInvariant()} {name}" : $"The group {lag.Group}";
 
-    private static string TextOf(TimeSpan age) => age.TotalMinutes is >= 2 and var minutes && double.IsInteger(minutes)
-        ? string.Create(CultureInfo.InvariantCulture, $"{minutes} minutes")
-        : string.Create(CultureInfo.InvariantCulture, $"{age.TotalSeconds} s");
+    private static string TextOf(TimeSpan age)
+    {
+        var minutes = age.TotalMinutes;
+        if (minutes >= 2 && double.IsInteger(minutes))
+        {
+            return string.Create(CultureInfo.InvariantCulture, $"{minutes} minutes");
+        }
+
+        return string.Create(CultureInfo.InvariantCulture, $"{age.TotalSeconds} s");
+    }
 }
 
 /// <summary>Finds groups whose consumers have left, before that makes them late.</summary>
@@ -90,21 +147,23 @@ internal sealed class AbandonedGroups : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts)
     {
-        var known = GroupOwner.Of(facts.Connectors.Items, facts.Queries.Items).Keys
+        var ownedOrLate = GroupOwner.Of(facts.Connectors.Items, facts.Queries.Items).Keys
             .Concat(new LateGroups().Check(facts).Select(finding => finding.About))
             .ToHashSet();
-        var groups = facts.OwnGroups().Where(group => group is { Members: 0, Lag.Records: > 0 } && !known.Contains(group.Lag.Group))
+        var groups = facts.OwnGroups().Where(group => group is { Members: 0, Lag.Records: > 0 } && !ownedOrLate.Contains(group.Lag.Group))
             .Where(group => !LateGroups.SeemsOwned(facts, group.Lag.Group))
             .OrderByDescending(group => group.Lag.Records)
             .Select(group => $"{group.Lag.Group} (lag {group.Lag.Records})")
             .ToList();
-        return groups.Count == 0
-            ? []
-            : [
-                new(
-                    Danger.Notice,
-                    $"These groups have lag and no members: {Checks.Names(groups)}.",
-                    $"Start their consumers. {LateGroups.Deleting} If none will come back: milena group delete GROUP")
-            ];
+        if (groups.Count == 0)
+        {
+            return [];
+        }
+
+        var finding = new Finding(
+            Danger.Notice,
+            $"These groups have lag and no members: {Checks.Names(groups)}.",
+            $"Start their consumers. {LateGroups.Deleting} If none will come back: milena group delete GROUP");
+        return [finding];
     }
 }

@@ -10,15 +10,17 @@ internal sealed class LeaderlessPartitions : ICheck
             .Where(partition => partition.State.Leader is null)
             .Select(partition => new Symptom(SymptomKind.NoLeader, Partition: partition.Name))
             .ToList();
-        return leaderless.Count == 0
-            ? []
-            : [
-                Of(
-                    Danger.Serious,
-                    "These partitions have no leader, and take and give no records",
-                    leaderless,
-                    "Start the brokers that hold their replicas; 'milena topic describe TOPIC' names them.")
-            ];
+        if (leaderless.Count == 0)
+        {
+            return [];
+        }
+
+        var finding = Of(
+            Danger.Serious,
+            "These partitions have no leader, and take and give no records",
+            leaderless,
+            "Start the brokers that hold their replicas; 'milena topic describe TOPIC' names them.");
+        return [finding];
     }
 
     /// <summary>Names the partitions in order, since brokers list topics in any.</summary>
@@ -38,29 +40,29 @@ internal sealed class MissingReplicas : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts)
     {
-        var lacking = (
+        var symptomsByUnderMinIsr = (
             from partition in facts.Partitions()
             where partition.State.Leader is not null && partition.State.InSyncReplicas.Count < partition.State.Replicas.Count
             from broker in partition.State.Replicas.Except(partition.State.InSyncReplicas)
-            let isClosed = partition.State.InSyncReplicas.Count < partition.Topic.MinInSync
-            select (IsClosed: isClosed, Symptom: new Symptom(SymptomKind.OutOfSync, broker, Partition: partition.Name)))
-            .ToLookup(entry => entry.IsClosed, entry => entry.Symptom);
-        if (lacking[true].ToList() is { Count: > 0 } closed)
+            let isUnderMinIsr = partition.State.InSyncReplicas.Count < partition.Topic.MinInSync
+            select (IsUnderMinIsr: isUnderMinIsr, Symptom: new Symptom(SymptomKind.OutOfSync, broker, Partition: partition.Name)))
+            .ToLookup(entry => entry.IsUnderMinIsr, entry => entry.Symptom);
+        if (symptomsByUnderMinIsr[true].ToList() is { Count: > 0 } underMinIsr)
         {
             var finding = LeaderlessPartitions.Of(
                 Danger.Serious,
                 "These partitions have fewer replicas in sync than min.insync.replicas, and refuse records",
-                closed,
+                underMinIsr,
                 "Start the brokers that are away; 'milena cluster brokers' shows them.");
             yield return finding with { About = "closed" };
         }
 
-        if (lacking[false].ToList() is { Count: > 0 } open)
+        if (symptomsByUnderMinIsr[false].ToList() is { Count: > 0 } underReplicated)
         {
             yield return LeaderlessPartitions.Of(
                 Danger.Warning,
                 "These partitions lack replicas",
-                open,
+                underReplicated,
                 "Start the brokers that are away, or wait until replicas have caught up; 'milena cluster brokers' shows them.");
         }
     }
@@ -69,40 +71,52 @@ internal sealed class MissingReplicas : ICheck
 /// <summary>Without this alert, a cluster that cannot be looked at would seem to be healthy.</summary>
 internal sealed class SilentCluster : ICheck
 {
-    public IEnumerable<Finding> Check(Facts facts) => facts.Problem is { } problem
-        ? [
-            new(
-                Danger.Serious,
-                $"The cluster cannot be looked at, and other alerts may be out of date: {problem}",
-                "See which brokers do not respond, and read their logs: milena doctor")
-        ]
-        : [];
+    public IEnumerable<Finding> Check(Facts facts)
+    {
+        if (facts.Problem is not { } problem)
+        {
+            return [];
+        }
+
+        var finding = new Finding(
+            Danger.Serious,
+            $"The cluster cannot be looked at, and other alerts may be out of date: {problem}",
+            "See which brokers do not respond, and read their logs: milena doctor");
+        return [finding];
+    }
 }
 
 internal sealed class SilentCoordinators : ICheck
 {
-    public IEnumerable<Finding> Check(Facts facts) =>
-        facts.GroupsProblem is { } problem
-            ? [
-                new(
-                    Danger.Serious,
-                    $"Consumer groups cannot be looked at: {problem}",
-                    "Start the brokers that are away. To see those that hold the groups: milena topic describe __consumer_offsets")
-            ]
-            : [];
+    public IEnumerable<Finding> Check(Facts facts)
+    {
+        if (facts.GroupsProblem is not { } problem)
+        {
+            return [];
+        }
+
+        var finding = new Finding(
+            Danger.Serious,
+            $"Consumer groups cannot be looked at: {problem}",
+            "Start the brokers that are away. To see those that hold the groups: milena topic describe __consumer_offsets");
+        return [finding];
+    }
 }
 
 internal sealed class SilentBrokers : ICheck
 {
     public IEnumerable<Finding> Check(Facts facts) =>
         from broker in facts.Brokers
-        where !broker.Responds || (broker.IsCutOff && facts.Brokers.Any(other => other is { Responds: true, Report.QuorumLeader: >= 0 }))
+        where !broker.Responds || IsCutOffFromLiveQuorum(broker, facts)
         select Of(broker) with
         {
             About = $"{broker.Id}",
             Subject = Subject.Broker(broker.Id),
             Symptoms = [new(broker.IsCutOff ? SymptomKind.NoQuorum : SymptomKind.Silent, broker.Id)],
         };
+
+    private static bool IsCutOffFromLiveQuorum(BrokerFacts broker, Facts facts) =>
+        broker.IsCutOff && facts.Brokers.Any(other => other is { Responds: true, Report.QuorumLeader: >= 0 });
 
     private static Finding Of(BrokerFacts broker) => broker switch
     {
@@ -139,27 +153,43 @@ internal sealed class FailedDirectories : ICheck
 
 internal sealed class QuorumWithoutLeader : ICheck
 {
-    public IEnumerable<Finding> Check(Facts facts) => facts.QuorumLeader is < 0
-        ? [
-            new(
-                Danger.Serious,
-                "The metadata quorum has no leader: nothing can be created or changed, and no partition gets a new leader.",
-                "Start nodes until a majority of the voters runs.")
-            {
-                Symptoms = [.. facts.Brokers.Select(broker => new Symptom(SymptomKind.NoQuorum, broker.Id))],
-            }
-        ]
-        : [];
+    public IEnumerable<Finding> Check(Facts facts)
+    {
+        if (facts.QuorumLeader is null or >= 0)
+        {
+            return [];
+        }
+
+        var finding = new Finding(
+            Danger.Serious,
+            "The metadata quorum has no leader: nothing can be created or changed, and no partition gets a new leader.",
+            "Start nodes until a majority of the voters runs.")
+        {
+            Symptoms = [.. facts.Brokers.Select(broker => new Symptom(SymptomKind.NoQuorum, broker.Id))],
+        };
+        return [finding];
+    }
 }
 
 internal sealed class SilentTier : ICheck
 {
-    public IEnumerable<Finding> Check(Facts facts) => facts.WithoutTier.Count == 0 ? [] : [new(
-        Danger.Warning,
-        $"The tiered storage of these topics cannot be used: {Checks.Names(facts.WithoutTier)}. Their old records cannot be read, "
-            + "and new ones fill the disks of brokers.",
-        "Read in the brokers' logs what is wrong with it.")
-    { Subject = new(SubjectKind.Topic, facts.WithoutTier[0]) }];
+    public IEnumerable<Finding> Check(Facts facts)
+    {
+        if (facts.WithoutTier.Count == 0)
+        {
+            return [];
+        }
+
+        var finding = new Finding(
+            Danger.Warning,
+            $"The tiered storage of these topics cannot be used: {Checks.Names(facts.WithoutTier)}. Their old records cannot be read, "
+                + "and new ones fill the disks of brokers.",
+            "Read in the brokers' logs what is wrong with it.")
+        {
+            Subject = new(SubjectKind.Topic, facts.WithoutTier[0]),
+        };
+        return [finding];
+    }
 }
 
 internal sealed class LeftRecords : ICheck
@@ -177,15 +207,19 @@ internal sealed class LeftRecords : ICheck
 /// <summary>Says what the doctor cannot see, so that its silence is not taken for health.</summary>
 internal sealed class MissingReports : ICheck
 {
-    public IEnumerable<Finding> Check(Facts facts) =>
-        facts.Brokers.Any(broker => broker.Responds) && facts.Brokers.All(broker => broker.Report is null)
-            ? [
-                new(
-                    Danger.Notice,
-                    "Connectors, queries and certificates are not looked at: the brokers do not report them to this client.",
-                    "Authenticate as a user with Describe and DescribeConfigs on the cluster. With Kafka, ask the worker: milena connect status")
-            ]
-            : [];
+    public IEnumerable<Finding> Check(Facts facts)
+    {
+        if (!facts.Brokers.Any(broker => broker.Responds) || facts.Brokers.Any(broker => broker.Report is not null))
+        {
+            return [];
+        }
+
+        var finding = new Finding(
+            Danger.Notice,
+            "Connectors, queries and certificates are not looked at: the brokers do not report them to this client.",
+            "Authenticate as a user with Describe and DescribeConfigs on the cluster. With Kafka, ask the worker: milena connect status");
+        return [finding];
+    }
 }
 
 internal sealed class MixedVersions : ICheck
@@ -196,13 +230,16 @@ internal sealed class MixedVersions : ICheck
             .GroupBy(broker => broker.Versions)
             .OrderByDescending(group => group.Count())
             .ToList();
-        return versions.Count < 2 ? []
-            : [
-                new(
-                    Danger.Warning,
-                    "Brokers run different versions: "
-                        + $"{string.Join(" differ from ", versions.Select(group => Checks.Names([.. group.Select(broker => $"{broker.Id}")])))}.",
-                    "Bring all brokers to the same version.")
-            ];
+        if (versions.Count < 2)
+        {
+            return [];
+        }
+
+        var brokerLists = versions.Select(group => Checks.Names([.. group.Select(broker => $"{broker.Id}")]));
+        var finding = new Finding(
+            Danger.Warning,
+            $"Brokers run different versions: {string.Join(" differ from ", brokerLists)}.",
+            "Bring all brokers to the same version.");
+        return [finding];
     }
 }

@@ -29,7 +29,8 @@ internal sealed class HealthReader(AdminClient admin, Func<BrokerDescription, Ta
         var described = await admin.DescribeTopicsAsync(listed.Select(topic => topic.Name), cancellation: cancellation).ConfigureAwait(false);
         var cluster = await DescribeClusterAsync(includeRights: false, cancellation).ConfigureAwait(false);
         var facts = await ConfirmAsync(FactsOf(described.Values.Values), cluster, ReadWholeAsync, cancellation).ConfigureAwait(false);
-        return facts with { QuorumLeader = facts.QuorumLeader ?? await QuorumLeaderAsync(cancellation).ConfigureAwait(false) };
+        var quorumLeader = facts.QuorumLeader ?? await QuorumLeaderAsync(cancellation).ConfigureAwait(false);
+        return facts with { QuorumLeader = quorumLeader };
     }
 
     /// <summary>Asks only the brokers of these topics, and only what the client is allowed to, because brokers record each denial.</summary>
@@ -45,23 +46,26 @@ internal sealed class HealthReader(AdminClient admin, Func<BrokerDescription, Ta
         var cluster = await DescribeClusterAsync(includeRights: true, cancellation).ConfigureAwait(false);
         var mayDescribe = cluster.AuthorizedOperations?.Contains(AclOperation.Describe) != false;
         var reader = new BrokerReader(admin) { ReadsSettings = cluster.AuthorizedOperations?.Contains(AclOperation.DescribeConfigs) != false };
-        var led = facts.Partitions().ToLookup(partition => partition.State.Leader, partition => partition.Name);
-        var held = facts.Partitions()
+        var partitionsByLeader = facts.Partitions().ToLookup(partition => partition.State.Leader, partition => partition.Name);
+        var partitionsByBroker = facts.Partitions()
             .SelectMany(partition => partition.State.Replicas, (partition, broker) => (Broker: broker, partition.Name))
             .ToLookup(replica => replica.Broker, replica => replica.Name);
         // If all of them are fenced, the other brokers have to confirm that.
-        if (cluster.Brokers.Any(broker => held.Contains(broker.Id) && !broker.IsFenced))
+        if (cluster.Brokers.Any(broker => partitionsByBroker.Contains(broker.Id) && !broker.IsFenced))
         {
-            cluster = cluster with { Brokers = [.. cluster.Brokers.Where(broker => held.Contains(broker.Id))] };
+            cluster = cluster with { Brokers = [.. cluster.Brokers.Where(broker => partitionsByBroker.Contains(broker.Id))] };
         }
 
-        facts = await ConfirmAsync(facts, cluster, RequestAsync, cancellation).ConfigureAwait(false);
-        return facts.QuorumLeader is null && mayDescribe && facts.Brokers.Any(broker => broker.Responds)
-            ? facts with { QuorumLeader = await QuorumLeaderAsync(cancellation).ConfigureAwait(false) }
-            : facts;
+        facts = await ConfirmAsync(facts, cluster, ReadOrProbeBrokerAsync, cancellation).ConfigureAwait(false);
+        if (facts.QuorumLeader is null && mayDescribe && facts.Brokers.Any(broker => broker.Responds))
+        {
+            return facts with { QuorumLeader = await QuorumLeaderAsync(cancellation).ConfigureAwait(false) };
+        }
 
-        Task<BrokerFacts> RequestAsync(int id, CancellationToken deadline) =>
-            mayDescribe ? reader.ReadAsync(id, [.. held[id]], deadline) : reader.ProbeAsync(id, led[id], deadline);
+        return facts;
+
+        Task<BrokerFacts> ReadOrProbeBrokerAsync(int id, CancellationToken deadline) =>
+            mayDescribe ? reader.ReadAsync(id, [.. partitionsByBroker[id]], deadline) : reader.ProbeAsync(id, partitionsByLeader[id], deadline);
     }
 
     /// <summary>Reads no topics, and does not ask the quorum.</summary>
@@ -85,14 +89,14 @@ internal sealed class HealthReader(AdminClient admin, Func<BrokerDescription, Ta
             return false;
         }
 
-        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        waiting.CancelAfter(_timeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(_timeout);
         var brokers = await Task.WhenAll(cluster.Brokers.Where(broker => !broker.IsFenced).Select(async description =>
         {
-            var broker = await _brokers.ReadAsync(description.Id, sized: [], waiting.Token).ConfigureAwait(false);
+            var broker = await _brokers.ReadAsync(description.Id, sized: [], deadline.Token).ConfigureAwait(false);
             if (broker.Responds)
             {
-                await waiting.CancelAsync().ConfigureAwait(false);
+                await deadline.CancelAsync().ConfigureAwait(false);
             }
 
             return broker;
@@ -118,15 +122,15 @@ internal sealed class HealthReader(AdminClient admin, Func<BrokerDescription, Ta
 
     private async Task<Facts> ConfirmAsync(Facts facts, ClusterDescription cluster, BrokerRequest request, CancellationToken cancellation)
     {
-        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        waiting.CancelAfter(_timeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(_timeout);
         var brokers = await Task.WhenAll(cluster.Brokers.Select(async description =>
         {
-            var broker = await ReadBrokerAsync(description, request, waiting.Token).ConfigureAwait(false);
+            var broker = await ReadBrokerAsync(description, request, deadline.Token).ConfigureAwait(false);
             if (broker.IsCutOff)
             {
                 // No controller fences the dead brokers now, so their requests would last until the timeout.
-                waiting.CancelAfter(ReconnectTimeout);
+                deadline.CancelAfter(ReconnectTimeout);
             }
 
             return broker;
@@ -160,11 +164,15 @@ internal sealed class HealthReader(AdminClient admin, Func<BrokerDescription, Ta
             return new BrokerFacts(broker.Id, IsFenced: true);
         }
 
-        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(deadline);
-        var reading = request(broker.Id, waiting.Token);
-        if (whenUnreachable is not null && await Task.WhenAny(reading, whenUnreachable(broker)).ConfigureAwait(false) != reading)
+        using var requestDeadline = CancellationTokenSource.CreateLinkedTokenSource(deadline);
+        var reading = request(broker.Id, requestDeadline.Token);
+        if (whenUnreachable is not null)
         {
-            waiting.CancelAfter(ReconnectTimeout);
+            var firstCompleted = await Task.WhenAny(reading, whenUnreachable(broker)).ConfigureAwait(false);
+            if (firstCompleted != reading)
+            {
+                requestDeadline.CancelAfter(ReconnectTimeout);
+            }
         }
 
         return await reading.ConfigureAwait(false);
@@ -174,11 +182,11 @@ internal sealed class HealthReader(AdminClient admin, Func<BrokerDescription, Ta
     /// <returns>-1 if no leader is found within <see cref="_timeout"/>; null if the cluster does not report it to this client.</returns>
     private async Task<int?> QuorumLeaderAsync(CancellationToken cancellation)
     {
-        using var within = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        within.CancelAfter(_timeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(_timeout);
         try
         {
-            return (await admin.DescribeQuorumAsync(within.Token).ConfigureAwait(false)).Leader;
+            return (await admin.DescribeQuorumAsync(deadline.Token).ConfigureAwait(false)).Leader;
         }
         catch (ClientException e)
         {

@@ -10,14 +10,20 @@ internal sealed class OpenFiles : ICheck
 
     private const long Few = 4096;
 
-    public IEnumerable<Finding> Check(Facts facts) => facts.Machine?.OpenFiles is { } limit and < Enough
-        ? [
-            new(
-                limit < Few ? Danger.Serious : Danger.Warning,
-                $"A process may have {limit} files open. A broker that needs more cannot write.",
-                $"Raise the limit to {Enough}: LimitNOFILE in a systemd unit, 'ulimit -n' in a shell.")
-        ]
-        : [];
+    public IEnumerable<Finding> Check(Facts facts)
+    {
+        if (facts.Machine?.OpenFiles is not { } limit || limit >= Enough)
+        {
+            return [];
+        }
+
+        var danger = limit < Few ? Danger.Serious : Danger.Warning;
+        var finding = new Finding(
+            danger,
+            $"A process may have {limit} files open. A broker that needs more cannot write.",
+            $"Raise the limit to {Enough}: LimitNOFILE in a systemd unit, 'ulimit -n' in a shell.");
+        return [finding];
+    }
 }
 
 /// <summary>Finds disks so full that their broker takes no records there any more.</summary>
@@ -26,8 +32,7 @@ internal sealed class RefusedRecords : ICheck
     public IEnumerable<Finding> Check(Facts facts) =>
         from broker in facts.Brokers
         from directory in broker.Directories
-            // A broker that has begun to refuse waits for more than its reserve, so its own word counts where it gives one.
-        where !directory.HasFailed && (broker.Report?.FullDirectories.Contains(directory.Path) ?? directory.FreeBytes < directory.ReservedBytes)
+        where !directory.HasFailed && IsFull(broker, directory)
         select new Finding(
             Danger.Serious,
             $"Broker {broker.Id} refuses records for the partitions in {directory.Path}: its disk has {directory.FreeBytes >> 20} MiB free, "
@@ -39,9 +44,27 @@ internal sealed class RefusedRecords : ICheck
             Symptoms = [new(SymptomKind.DiskFull, broker.Id, directory.Path), .. Refusing(facts, broker, directory)],
         };
 
-    private static string ChooseRemedy(DirectoryFacts directory) => directory.FreeBytes / 2 > directory.ReservedBytes
-        ? $"Check the disk's inodes with 'df -i', and the disk quota of the node's user. {FullDisks.Remedy}"
-        : FullDisks.Remedy;
+    private static bool IsFull(BrokerFacts broker, DirectoryFacts directory)
+    {
+        // Prefer the broker's report: once it refuses records, it waits until more than its reserve is free.
+        if (broker.Report is { } report)
+        {
+            return report.FullDirectories.Contains(directory.Path);
+        }
+
+        return directory.FreeBytes < directory.ReservedBytes;
+    }
+
+    private static string ChooseRemedy(DirectoryFacts directory)
+    {
+        var hasAmpleSpace = directory.FreeBytes / 2 > directory.ReservedBytes;
+        if (hasAmpleSpace)
+        {
+            return $"Check the disk's inodes with 'df -i', and the disk quota of the node's user. {FullDisks.Remedy}";
+        }
+
+        return FullDisks.Remedy;
+    }
 
     /// <summary>Only leaders refuse, and the reserve is kept for the brokers' own topics.</summary>
     private static IEnumerable<Symptom> Refusing(Facts facts, BrokerFacts broker, DirectoryFacts directory) => facts.Partitions()
@@ -59,44 +82,70 @@ internal sealed class FullDisks : ICheck
         "Enlarge the volume, move partitions to other brokers, or delete all records of a topic for good with 'milena topic empty TOPIC', "
         + "which frees their space within minutes. To find the largest topics: milena topic list --by-size";
 
-    private const double Little = 0.05, Some = 0.15;
+    private const double SeriousFreeShare = 0.05;
+    private const double WarningFreeShare = 0.15;
+
+    /// <summary>Keeps the estimate for a slowly growing disk within the range of <see cref="TimeSpan"/>.</summary>
+    private const double MaxHoursLeft = 1e6;
 
     private static readonly TimeSpan Day = TimeSpan.FromDays(1), Week = TimeSpan.FromDays(7);
 
     public IEnumerable<Finding> Check(Facts facts)
     {
-        var own = facts.Machine?.Data is { } data
-            ? [(Place: $"of {data.Directory}", data.TotalBytes, data.FreeBytes, Growth: 0d, Subject: null)]
-            : Array.Empty<(string Place, long TotalBytes, long FreeBytes, double Growth, Subject? Subject)>();
-        var reported = facts.Brokers.SelectMany(
-            broker => broker.Directories.Where(directory => directory is { HasFailed: false, TotalBytes: > 0, FreeBytes: not null })
-            .Select(directory =>
-                (Place: $"of {directory.Path} of broker {broker.Id}", TotalBytes: directory.TotalBytes!.Value, FreeBytes: directory.FreeBytes!.Value,
-                    Growth: directory.GrowthPerHour ?? 0, Subject: (Subject?)Subject.Broker(broker.Id))));
-        foreach (var (place, total, free, growth, subject) in own.Concat(reported))
+        foreach (var (place, total, free, growth, subject) in ListVolumes(facts))
         {
             var share = (double)free / total;
-            var left = growth > 0 ? TimeSpan.FromHours(Math.Min(free / growth, 1e6)) : TimeSpan.MaxValue;
-            if (share < Some || left < Week)
+            var timeLeft = growth > 0 ? TimeSpan.FromHours(Math.Min(free / growth, MaxHoursLeft)) : TimeSpan.MaxValue;
+            if (share < WarningFreeShare || timeLeft < Week)
             {
-                var lasts = left == TimeSpan.MaxValue
-                    ? ""
-                    : string.Create(
-                        CultureInfo.InvariantCulture,
-                        $", which lasts {(left < Day ? $"{left.TotalHours:0.#} hours" : $"{left.TotalDays:0} days")} at the rate of the last hour");
-                yield return new(
-                    share < Little || left < Day ? Danger.Serious : Danger.Warning,
-                    string.Create(CultureInfo.InvariantCulture, $"The volume {place} has {share:P0} free{lasts}."),
-                    Remedy)
-                { About = place, Subject = subject };
+                var danger = share < SeriousFreeShare || timeLeft < Day ? Danger.Serious : Danger.Warning;
+                var problem = string.Create(
+                    CultureInfo.InvariantCulture, $"The volume {place} has {share:P0} free{DescribeTimeLeft(timeLeft)}.");
+                yield return new(danger, problem, Remedy) { About = place, Subject = subject };
             }
         }
     }
+
+    private static IEnumerable<Volume> ListVolumes(Facts facts)
+    {
+        if (facts.Machine?.Data is { } data)
+        {
+            yield return new($"of {data.Directory}", data.TotalBytes, data.FreeBytes, GrowthPerHour: 0, Subject: null);
+        }
+
+        foreach (var broker in facts.Brokers)
+        {
+            foreach (var directory in broker.Directories)
+            {
+                if (directory is { HasFailed: false, TotalBytes: { } total and > 0, FreeBytes: { } free })
+                {
+                    var place = $"of {directory.Path} of broker {broker.Id}";
+                    yield return new(place, total, free, directory.GrowthPerHour ?? 0, Subject.Broker(broker.Id));
+                }
+            }
+        }
+    }
+
+    private static string DescribeTimeLeft(TimeSpan timeLeft)
+    {
+        if (timeLeft == TimeSpan.MaxValue)
+        {
+            return "";
+        }
+
+        var duration = timeLeft < Day ? $"{timeLeft.TotalHours:0.#} hours" : $"{timeLeft.TotalDays:0} days";
+        return $", which lasts {duration} at the rate of the last hour";
+    }
+
+    private readonly record struct Volume(
+        string Place, long TotalBytes, long FreeBytes, double GrowthPerHour, Subject? Subject);
 }
 
 internal sealed class FileSystems : ICheck
 {
-    public IEnumerable<Finding> Check(Facts facts) => facts.Machine?.Data is not { } data ? [] : data.FileSystem switch
+    public IEnumerable<Finding> Check(Facts facts) => facts.Machine?.Data is { } data ? CheckVolume(data) : [];
+
+    private static IEnumerable<Finding> CheckVolume(VolumeFacts data) => data.FileSystem switch
     {
         "tmpfs" or "ramfs" =>
             [new(Danger.Serious, $"{data.Directory} lies in memory ({data.FileSystem}): a restart of the machine deletes it.", "Move it to a disk.")],
@@ -117,27 +166,33 @@ internal sealed class FreeMemory : ICheck
 {
     private const double Little = 0.1;
 
-    public IEnumerable<Finding> Check(Facts facts) =>
-        facts.Machine is { MemoryBytes: > 0 and var all, AvailableBytes: { } free } && free < all * Little
-        ? [
-            new(
-                Danger.Warning,
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"The machine has {(double)free / all:P0} of its memory available. Consumers then read from the disk."),
-                "Move other programs away, or add memory.")
-        ]
-        : [];
+    public IEnumerable<Finding> Check(Facts facts)
+    {
+        if (facts.Machine is not { MemoryBytes: { } total and > 0, AvailableBytes: { } free } || free >= total * Little)
+        {
+            return [];
+        }
+
+        var problem = string.Create(
+            CultureInfo.InvariantCulture,
+            $"The machine has {(double)free / total:P0} of its memory available. Consumers then read from the disk.");
+        return [new(Danger.Warning, problem, "Move other programs away, or add memory.")];
+    }
 }
 
 internal sealed class HugePages : ICheck
 {
-    public IEnumerable<Finding> Check(Facts facts) => facts.Machine?.HugePages == "always"
-        ? [
-            new(
-                Danger.Notice,
-                "Transparent huge pages are always on: processes pause while the system makes them, and take more memory.",
-                "Write madvise to /sys/kernel/mm/transparent_hugepage/enabled.")
-        ]
-        : [];
+    public IEnumerable<Finding> Check(Facts facts)
+    {
+        if (facts.Machine?.HugePages != "always")
+        {
+            return [];
+        }
+
+        var finding = new Finding(
+            Danger.Notice,
+            "Transparent huge pages are always on: processes pause while the system makes them, and take more memory.",
+            "Write madvise to /sys/kernel/mm/transparent_hugepage/enabled.");
+        return [finding];
+    }
 }

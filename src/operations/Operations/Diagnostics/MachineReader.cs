@@ -30,17 +30,24 @@ public static class MachineReader
         return new VolumeFacts(path, mounted.DriveFormat, volume.TotalSize, volume.AvailableFreeSpace);
     }
 
-    private static bool IsWithin(string path, string mount) =>
-        path == mount
-            || path.StartsWith(mount.EndsWith(Path.DirectorySeparatorChar) ? mount : mount + Path.DirectorySeparatorChar, StringComparison.Ordinal);
+    private static bool IsWithin(string path, string mount)
+    {
+        var prefix = mount.EndsWith(Path.DirectorySeparatorChar) ? mount : mount + Path.DirectorySeparatorChar;
+        return path == mount || path.StartsWith(prefix, StringComparison.Ordinal);
+    }
 
     /// <returns>Null where the system has no such file or line, or no number there, such as <c>unlimited</c>.</returns>
-    private static long? Find(string file, string begin, int word) =>
-        File.Exists(file)
-            && File.ReadLines(file)
-                .FirstOrDefault(
-                    line => line.StartsWith(begin, StringComparison.Ordinal))?.Split(' ', StringSplitOptions.RemoveEmptyEntries) is { } words
-        && long.TryParse(words.ElementAtOrDefault(word), NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+    private static long? Find(string file, string linePrefix, int word)
+    {
+        if (!File.Exists(file))
+        {
+            return null;
+        }
+
+        var match = File.ReadLines(file).FirstOrDefault(line => line.StartsWith(linePrefix, StringComparison.Ordinal));
+        var text = match?.Split(' ', StringSplitOptions.RemoveEmptyEntries).ElementAtOrDefault(word);
+        return long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
+    }
 
     /// <summary>The choice in brackets of <c>always [madvise] never</c>.</summary>
     private static string? HugePagesOf(string file) =>

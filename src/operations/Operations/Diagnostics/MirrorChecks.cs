@@ -36,36 +36,60 @@ internal sealed class HeldUpMirrors : ICheck
         }
 
         var first = stopped[0].Name;
-        var why = Checks.Sentence(stopped[0].Error!);
-        var finding = GetsNothing(mirror)
-            ? new Finding(
-                Danger.Serious,
-                $"The mirror {mirror.Name} gets no records from its source {mirror.Source}: {why}",
-                "If the source is away, bring it back, and the mirror continues by itself. If it is lost, cut over with --now. "
-                    + $"To see what is missing: {StatusOf(mirror)}")
-            : new Finding(
-                Danger.Serious,
-                $"These partitions of the mirror {mirror.Name} get no records: "
-                    + $"{Checks.Names(stopped.ConvertAll(entry => $"{entry.Name.Topic}-{entry.Name.Partition}"))}. {first.Topic}-{first.Partition}: {why}",
-                $"Fix what the error names. To see the error of each: milena mirror status --partitions {Checks.Word(mirror.Name)}");
-        return finding with { About = "stopped" };
+        var reason = Checks.Sentence(stopped[0].Error!);
+        string problem;
+        string remedy;
+        if (GetsNothing(mirror))
+        {
+            problem = $"The mirror {mirror.Name} gets no records from its source {mirror.Source}: {reason}";
+            remedy = "If the source is away, bring it back, and the mirror continues by itself. If it is lost, cut over with --now. "
+                + $"To see what is missing: {StatusOf(mirror)}";
+        }
+        else
+        {
+            var names = Checks.Names(stopped.ConvertAll(entry => $"{entry.Name.Topic}-{entry.Name.Partition}"));
+            problem = $"These partitions of the mirror {mirror.Name} get no records: "
+                + $"{names}. {first.Topic}-{first.Partition}: {reason}";
+            remedy = $"Fix what the error names. To see the error of each: milena mirror status --partitions {Checks.Word(mirror.Name)}";
+        }
+
+        return new Finding(Danger.Serious, problem, remedy) { About = "stopped" };
     }
 
     // The figures stay out of the sentence, so that it stays the same while the problem lasts.
     private static Finding? Late(MirrorStatus mirror, Facts facts)
     {
-        // In its first copy, a topic has never had all records.
-        TimeSpan? TimeOf(MirrorTopicStatus topic) =>
-            topic.SinceInStep() ?? (topic.Health == MirrorHealth.Behind ? facts.At - topic.Description.Since : null);
         var late = Fetched(mirror)
-            .Where(topic => topic.Stopped().Count == 0 && (topic.RecordsBehind > facts.Limits.Records || TimeOf(topic) > facts.Limits.Age))
+            .Where(topic => topic.Stopped().Count == 0 && IsOverLagLimits(topic, facts))
             .Select(topic => topic.Name)
             .ToList();
-        return late.Count == 0 ? null : new Finding(
+        if (late.Count == 0)
+        {
+            return null;
+        }
+
+        return new Finding(
             Danger.Warning,
             $"The mirror {mirror.Name} lags far behind its source with these topics: {Checks.Names(late)}.",
             $"A first copy takes its time. If the mirror does not catch up, raise its --max-rate or the source's quota: {StatusOf(mirror)}")
         { About = "late" };
+    }
+
+    private static bool IsOverLagLimits(MirrorTopicStatus topic, Facts facts)
+    {
+        if (topic.RecordsBehind > facts.Limits.Records)
+        {
+            return true;
+        }
+
+        var timeLag = topic.SinceInStep();
+        if (timeLag is null && topic.Health == MirrorHealth.Behind)
+        {
+            // During its initial copy, a topic has never been in sync.
+            timeLag = facts.At - topic.Description.Since;
+        }
+
+        return timeLag > facts.Limits.Age;
     }
 }
 
@@ -79,24 +103,43 @@ internal sealed class IncompleteMirrors : ICheck
         from finding in new[] { Failed(mirror, round), Noted(mirror, round) }.OfType<Finding>()
         select HeldUpMirrors.Of(mirror, finding);
 
-    // A source that is away fails every round, and has one finding of its own. After the last switch it may be gone on purpose.
-    private static Finding? Failed(MirrorStatus mirror, MirrorRound round) =>
-        round.Error is not { } error || HeldUpMirrors.GetsNothing(mirror) || IsOver(mirror) ? null : new Finding(
+    private static Finding? Failed(MirrorStatus mirror, MirrorRound round)
+    {
+        // An unreachable source fails every round, and has its own finding. After the last cutover it may be gone on purpose.
+        if (round.Error is not { } error || HeldUpMirrors.GetsNothing(mirror) || IsOver(mirror))
+        {
+            return null;
+        }
+
+        return new Finding(
             Danger.Warning,
             $"The mirror {mirror.Name} fails in its work on {round.Kind}: {Checks.Sentence(error)}",
             $"It tries again by itself. To see since when it fails: {HeldUpMirrors.StatusOf(mirror)}")
         { About = round.Kind };
+    }
 
     private static bool IsOver(MirrorStatus mirror) => mirror.Topics.Count > 0 && mirror.Topics.All(topic => topic.State == MirrorState.Switched);
 
-    // A warning that makes a topic fail means that records do not arrive.
-    private static Finding? Noted(MirrorStatus mirror, MirrorRound round) =>
-        round.Notes.Where(note => note.IsWarning).OrderBy(note => note.Subject, StringComparer.Ordinal).ToList() is [var first, .. var more]
-            ? new Finding(
-                mirror.Topics.Any(topic => topic.Health == MirrorHealth.Failing && topic.Problem == first.Text) ? Danger.Serious : Danger.Warning,
-                $"The mirror {mirror.Name} warns of {first.Subject}: {Checks.Sentence(first.Text)}"
-                    + (more.Count == 0 ? "" : $" It also warns of {Checks.Names(more.ConvertAll(note => note.Subject))}."),
-                $"To see all of its notes: {HeldUpMirrors.StatusOf(mirror)}")
-            { About = $"{round.Kind} notes" }
-            : null;
+    private static Finding? Noted(MirrorStatus mirror, MirrorRound round)
+    {
+        var warnings = round.Notes.Where(note => note.IsWarning).OrderBy(note => note.Subject, StringComparer.Ordinal).ToList();
+        if (warnings is not [var first, .. var others])
+        {
+            return null;
+        }
+
+        // A warning that makes a topic fail means that records do not arrive.
+        var failsTopic = mirror.Topics.Any(topic => topic.Health == MirrorHealth.Failing && topic.Problem == first.Text);
+        var danger = failsTopic ? Danger.Serious : Danger.Warning;
+        var problem = $"The mirror {mirror.Name} warns of {first.Subject}: {Checks.Sentence(first.Text)}";
+        if (others.Count > 0)
+        {
+            problem += $" It also warns of {Checks.Names(others.ConvertAll(note => note.Subject))}.";
+        }
+
+        return new Finding(danger, problem, $"To see all of its notes: {HeldUpMirrors.StatusOf(mirror)}")
+        {
+            About = $"{round.Kind} notes",
+        };
+    }
 }

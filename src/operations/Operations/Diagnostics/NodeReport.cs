@@ -60,6 +60,9 @@ public sealed record NodeReport
     /// <param name="name">One of <see cref="NodeReports"/>.</param>
     /// <returns>Null if the broker's settings do not have that report.</returns>
     internal static T? Read<T>(IReadOnlyDictionary<string, ConfigEntry> settings, string name)
-        where T : class =>
-        NodeReports.Join(name, piece => settings.GetValueOrDefault(piece)?.Value) is { } text ? JsonSerializer.Deserialize<T>(text, Json) : null;
+        where T : class
+    {
+        var text = NodeReports.Join(name, piece => settings.GetValueOrDefault(piece)?.Value);
+        return text is null ? null : JsonSerializer.Deserialize<T>(text, Json);
+    }
 }

@@ -17,22 +17,36 @@ internal sealed class OverdueSchedules : ICheck
 
     private static Finding Of(string topic, List<ScheduleFacts> partitions)
     {
-        var overdue = partitions.Sum(partition => partition.Overdue);
-        var reason = partitions.Select(partition => partition.Problem).FirstOrDefault(problem => problem is not null);
-        // A leader without an index cannot count.
-        var problem = overdue > 0
-            ? $"The schedule topic {topic} has {overdue} overdue {(overdue == 1 ? "record" : "records")}."
-            : $"The schedule topic {topic} has no index of {Checks.Names(partitions.ConvertAll(facts => $"partition {facts.Partition}"))}.";
-        var remedy = reason is null
-            ? "End the transaction that is open in the topic, if there is one. Otherwise the broker is overloaded."
-            : "Remove that cause, and deliveries continue by themselves.";
+        var problem = DescribeStall(topic, partitions);
+        var reason = partitions.Select(partition => partition.Problem).FirstOrDefault(text => text is not null);
+        var remedy = "End the transaction that is open in the topic, if there is one. Otherwise the broker is overloaded.";
+        if (reason is not null)
+        {
+            problem = $"{problem} {Checks.Sentence(reason)}";
+            remedy = "Remove that cause, and deliveries continue by themselves.";
+        }
+
         return new Finding(
             Danger.Warning,
-            reason is null ? problem : $"{problem} {Checks.Sentence(reason)}",
+            problem,
             $"{remedy} To see the records: milena topic schedules {Checks.Word(topic)}")
         {
             About = topic,
             Subject = new(SubjectKind.Topic, topic),
         };
+    }
+
+    private static string DescribeStall(string topic, List<ScheduleFacts> partitions)
+    {
+        var overdue = partitions.Sum(partition => partition.Overdue);
+        if (overdue > 0)
+        {
+            var noun = overdue == 1 ? "record" : "records";
+            return $"The schedule topic {topic} has {overdue} overdue {noun}.";
+        }
+
+        // A leader without an index cannot count its overdue records.
+        var names = Checks.Names(partitions.ConvertAll(facts => $"partition {facts.Partition}"));
+        return $"The schedule topic {topic} has no index of {names}.";
     }
 }

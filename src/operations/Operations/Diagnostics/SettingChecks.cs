@@ -8,8 +8,18 @@ internal sealed class SingleCopies : ICheck
 
     public IEnumerable<Finding> Check(Facts facts)
     {
-        var names = facts.Brokers.Count < Copies ? [] : facts.Topics.Where(topic => topic.Replicas == 1).Select(topic => topic.Topic.Name).ToList();
-        return names.Count == 0 ? [] : [new(
+        if (facts.Brokers.Count < Copies)
+        {
+            return [];
+        }
+
+        var names = facts.Topics.Where(topic => topic.Replicas == 1).Select(topic => topic.Topic.Name).ToList();
+        if (names.Count == 0)
+        {
+            return [];
+        }
+
+        return [new(
             Danger.Warning,
             $"These topics have one replica in a cluster of {facts.Brokers.Count} brokers, and lose their records with a disk: "
                 + $"{Checks.Names(names)}.",
@@ -23,7 +33,12 @@ internal sealed class NoBrokerToSpare : ICheck
     public IEnumerable<Finding> Check(Facts facts)
     {
         var names = facts.Topics.Where(topic => topic.Replicas > 1 && topic.MinInSync >= topic.Replicas).Select(topic => topic.Topic.Name).ToList();
-        return names.Count == 0 ? [] : [new(
+        if (names.Count == 0)
+        {
+            return [];
+        }
+
+        return [new(
             Danger.Warning,
             "These topics refuse records as soon as one broker is away, because min.insync.replicas is as large as their number of replicas: "
                 + $"{Checks.Names(names)}.",
@@ -38,7 +53,12 @@ internal sealed class UncleanElections : ICheck
         var names = facts.Topics.Where(topic => topic.Replicas > 1 && topic.Settings.GetValueOrDefault("unclean.leader.election.enable") == "true")
             .Select(topic => topic.Topic.Name)
             .ToList();
-        return names.Count == 0 ? [] : [new(
+        if (names.Count == 0)
+        {
+            return [];
+        }
+
+        return [new(
             Danger.Warning,
             $"These topics take replicas as leaders that lack records, which are lost then: {Checks.Names(names)}.",
             "Set unclean.leader.election.enable=false for them, or for all brokers: "
@@ -48,17 +68,22 @@ internal sealed class UncleanElections : ICheck
 
 internal sealed class AutomaticTopics : ICheck
 {
-    public IEnumerable<Finding> Check(Facts facts) =>
-        facts.Brokers.Any(broker =>
-            broker.Settings.GetValueOrDefault("auto.create.topics.enable") == "true"
-                && broker.Settings.GetValueOrDefault("authorizer.class.name") is { Length: > 0 })
-            ? [
-                new(
-                    Danger.Notice,
-                    "The cluster has ACLs, and creates a topic for every name that a client mistypes and may use.",
-                    "Set auto.create.topics.enable=false in the configuration of all brokers.")
-            ]
-            : [];
+    public IEnumerable<Finding> Check(Facts facts)
+    {
+        if (!facts.Brokers.Any(HasAclsAndAutoCreation))
+        {
+            return [];
+        }
+
+        return [new(
+            Danger.Notice,
+            "The cluster has ACLs, and creates a topic for every name that a client mistypes and may use.",
+            "Set auto.create.topics.enable=false in the configuration of all brokers.")];
+    }
+
+    private static bool HasAclsAndAutoCreation(BrokerFacts broker) =>
+        broker.Settings.GetValueOrDefault("auto.create.topics.enable") == "true"
+            && broker.Settings.GetValueOrDefault("authorizer.class.name") is { Length: > 0 };
 }
 
 /// <summary>Finds listeners that other machines reach, and that ask for neither a password nor a certificate.</summary>
@@ -76,20 +101,40 @@ internal sealed class OpenListeners : ICheck
 
     private static bool IsOpen(string listener, IReadOnlyDictionary<string, string> settings)
     {
-        if (listener.Split("://") is not [var name, var address] || address.LastIndexOf(':') is not (>= 0 and var colon))
+        if (listener.Split("://") is not [var name, var address] || !address.Contains(':'))
         {
             return false;
         }
 
-        var host = address[..colon].Trim('[', ']');
+        var host = address[..address.LastIndexOf(':')].Trim('[', ']');
         var isLocal = host == "localhost" || (IPAddress.TryParse(host, out var ip) && IPAddress.IsLoopback(ip));
-        var protocol = (settings.GetValueOrDefault("listener.security.protocol.map") ?? "").Split(',', StringSplitOptions.TrimEntries)
-            .Select(pair => pair.Split(':')).FirstOrDefault(pair => pair.Length == 2 && pair[0].Equals(name, StringComparison.OrdinalIgnoreCase))?[1]
-                ?? name;
-        var clients = settings.GetValueOrDefault($"listener.name.{name.ToLowerInvariant()}.ssl.client.auth")
-            ?? settings.GetValueOrDefault("ssl.client.auth");
-        return !isLocal
-            && (protocol.Equals("PLAINTEXT", StringComparison.OrdinalIgnoreCase)
-                || (protocol.Equals("SSL", StringComparison.OrdinalIgnoreCase) && clients != "required"));
+        if (isLocal)
+        {
+            return false;
+        }
+
+        var protocol = FindSecurityProtocol(name, settings);
+        if (protocol.Equals("SSL", StringComparison.OrdinalIgnoreCase))
+        {
+            var clientAuth = settings.GetValueOrDefault($"listener.name.{name.ToLowerInvariant()}.ssl.client.auth")
+                ?? settings.GetValueOrDefault("ssl.client.auth");
+            return clientAuth != "required";
+        }
+
+        return protocol.Equals("PLAINTEXT", StringComparison.OrdinalIgnoreCase);
+    }
+
+    private static string FindSecurityProtocol(string listenerName, IReadOnlyDictionary<string, string> settings)
+    {
+        var protocolMap = settings.GetValueOrDefault("listener.security.protocol.map") ?? "";
+        foreach (var entry in protocolMap.Split(',', StringSplitOptions.TrimEntries))
+        {
+            if (entry.Split(':') is [var name, var protocol] && name.Equals(listenerName, StringComparison.OrdinalIgnoreCase))
+            {
+                return protocol;
+            }
+        }
+
+        return listenerName;
     }
 }

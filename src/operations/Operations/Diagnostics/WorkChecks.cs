@@ -12,27 +12,32 @@ public sealed class FailedConnectors : ICheck
     public static Finding? Of(ConnectorFacts connector)
     {
         var name = connector.Name;
-        var word = Checks.Word(connector.Name);
+        var quotedName = Checks.Word(connector.Name);
         var finding = connector.Condition switch
         {
             Condition.Failed => new Finding(
                 Danger.Serious,
                 $"The connector {name} has failed: {Checks.Sentence(connector.Reason ?? "its worker does not say why")}",
-                $"Fix its settings or the other system. It then restarts by itself, or at once with: milena connect restart {word}"),
+                $"Fix its settings or the other system. It then restarts by itself, or at once with: milena connect restart {quotedName}"),
             Condition.Retrying => new Finding(
                 Danger.Serious,
                 string.Create(
                     CultureInfo.InvariantCulture,
                     $"The connector {name} is retrying since {connector.Since?.UtcDateTime:yyyy-MM-dd HH:mm} UTC: ")
                     + Checks.Sentence(connector.Reason!),
-                $"Bring back what it waits for, and it continues by itself. To see its settings: milena connect config {word}"),
+                $"Bring back what it waits for, and it continues by itself. To see its settings: milena connect config {quotedName}"),
             Condition.Unassigned or Condition.Restarting => new Finding(
                 Danger.Warning,
                 $"The connector {name} does not run yet, or not all of its tasks.",
-                $"That passes seconds after a start or a change. If it lasts, read its notices and its worker's log: milena connect status {word}"),
+                $"That passes seconds after a start or a change. If it lasts, read its notices and its worker's log: milena connect status {quotedName}"),
             _ => null,
         };
-        return finding is null ? null : finding with { About = name, Subject = new(SubjectKind.Connector, name), Since = connector.Since };
+        if (finding is null)
+        {
+            return null;
+        }
+
+        return finding with { About = name, Subject = new(SubjectKind.Connector, name), Since = connector.Since };
     }
 }
 
@@ -88,14 +93,22 @@ internal sealed class ExpiringCertificates : ICheck
     public IEnumerable<Finding> Check(Facts facts) =>
         from broker in facts.Brokers
         from certificate in broker.Report?.Certificates ?? []
-        let left = certificate.End - facts.At
-        where left < Soon
-        select new Finding(
-            left < Day ? Danger.Serious : Danger.Warning,
-            string.Create(
-                CultureInfo.InvariantCulture,
-                $"The certificate of the listener {certificate.Listener} of broker {broker.Id} {(left < TimeSpan.Zero ? "has expired" : "expires")} "
-                    + $"on {certificate.End.UtcDateTime:yyyy-MM-dd HH:mm} UTC."),
+        where certificate.End - facts.At < Soon
+        select CreateFinding(broker, certificate, facts.At);
+
+    private static Finding CreateFinding(BrokerFacts broker, CertificateFacts certificate, DateTimeOffset now)
+    {
+        var timeLeft = certificate.End - now;
+        var danger = timeLeft < Day ? Danger.Serious : Danger.Warning;
+        var verb = timeLeft < TimeSpan.Zero ? "has expired" : "expires";
+        var problem = string.Create(
+            CultureInfo.InvariantCulture,
+            $"The certificate of the listener {certificate.Listener} of broker {broker.Id} {verb} "
+                + $"on {certificate.End.UtcDateTime:yyyy-MM-dd HH:mm} UTC.");
+        return new Finding(
+            danger,
+            problem,
             "Replace the file that ssl.keystore.location names: the node takes it without a restart. That of the listener cluster needs one.")
         { About = $"{broker.Id} {certificate.Listener}", Subject = Subject.Broker(broker.Id) };
+    }
 }

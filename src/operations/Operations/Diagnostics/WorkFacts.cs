@@ -27,14 +27,23 @@ public sealed record ConnectorFacts(string Name, Condition Condition, string? Re
     public static ConnectorFacts Of(ConnectorStatus status) => new(
         status.Name,
         status.Condition,
-        status.Reason is { Length: > MaxReason } reason
-            ? $"{reason[..(char.IsHighSurrogate(reason[MaxReason - 1]) ? MaxReason - 1 : MaxReason)]}…"
-            : status.Reason,
+        TruncateReason(status.Reason),
         status.RetryingSince,
         status.Group)
     {
         Dropped = status.Tasks.Prepend(status.State).Select(job => job.Dropped).MaxBy(dropped => dropped?.RecentShare),
     };
+
+    private static string? TruncateReason(string? reason)
+    {
+        if (reason is null || reason.Length <= MaxReason)
+        {
+            return reason;
+        }
+
+        var length = char.IsHighSurrogate(reason[MaxReason - 1]) ? MaxReason - 1 : MaxReason;
+        return $"{reason[..length]}…";
+    }
 }
 
 /// <summary>What the checks need to know of a persistent query. Not why it has failed: that may show records, which not all may read.</summary>
@@ -52,11 +61,12 @@ public sealed record QueryFacts(string Id, Condition Condition, string? Group = 
         IsStalled = query.State == "STALLED",
     };
 
-    private static Condition ConditionOf(CatalogQuery query) => query.HasFailed ? Condition.Failed : query.State switch
+    private static Condition ConditionOf(CatalogQuery query) => query switch
     {
-        "PAUSED" => Condition.Paused,
-        "RETRYING" or "STALLED" => Condition.Retrying,
-        "UNKNOWN" => Condition.Unknown,
+        { HasFailed: true } => Condition.Failed,
+        { State: "PAUSED" } => Condition.Paused,
+        { State: "RETRYING" or "STALLED" } => Condition.Retrying,
+        { State: "UNKNOWN" } => Condition.Unknown,
         _ => Condition.Running,
     };
 }

@@ -18,14 +18,14 @@ public sealed record FlowConnector(ConnectorStatus Status, IReadOnlyList<string>
     public static async Task<IReadOnlyList<FlowConnector>> ListAsync(HttpClient http, Uri connect, CancellationToken cancellation = default)
     {
         var worker = new ConnectorAdministration(http, connect);
-        var all = await worker.ListAsync(cancellation).ConfigureAwait(false);
-        var connectors = new FlowConnector?[all.Count];
-        await Parallel.ForAsync(
-            0, all.Count, new ParallelOptions { MaxDegreeOfParallelism = AtOnce, CancellationToken = cancellation }, async (index, stop) =>
+        var statuses = await worker.ListAsync(cancellation).ConfigureAwait(false);
+        var connectors = new FlowConnector?[statuses.Count];
+        var options = new ParallelOptions { MaxDegreeOfParallelism = AtOnce, CancellationToken = cancellation };
+        await Parallel.ForAsync(0, statuses.Count, options, async (index, stop) =>
         {
             try
             {
-                connectors[index] = new FlowConnector(all[index], await worker.ListTopicsAsync(all[index].Name, stop).ConfigureAwait(false));
+                connectors[index] = new FlowConnector(statuses[index], await worker.ListTopicsAsync(statuses[index].Name, stop).ConfigureAwait(false));
             }
             catch (ServiceException e) when (e.IsNotFound)
             {

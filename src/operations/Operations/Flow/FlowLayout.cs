@@ -29,7 +29,8 @@ public sealed record FlowLayout(IReadOnlyList<PlacedBox> Boxes, IReadOnlyList<Pl
             .ToLookup(box => box.Column, box => box.Width);
         var columns = new List<(double X, double Width)>();
         var right = -ColumnGap;
-        while (columns.Count < parts.Select(part => part.Graph.Columns).DefaultIfEmpty().Max())
+        var columnCount = parts.Select(part => part.Graph.Columns).DefaultIfEmpty().Max();
+        while (columns.Count < columnCount)
         {
             columns.Add((right + ColumnGap, widths[columns.Count].DefaultIfEmpty().Max()));
             right += ColumnGap + columns[^1].Width;
@@ -38,15 +39,22 @@ public sealed record FlowLayout(IReadOnlyList<PlacedBox> Boxes, IReadOnlyList<Pl
         var boxes = new List<PlacedBox>();
         var lines = new List<PlacedLine>();
         var bottom = -PartGap;
-        foreach (var (own, graph) in parts)
+        foreach (var (partBoxes, graph) in parts)
         {
             graph.Order(Sweeps);
             var top = bottom + PartGap;
-            var middles = Array.ConvertAll(graph.Place(Sweeps, node => node < own.Count ? BoxHeight + RowGap : RowGap), middle => top + middle);
-            boxes.AddRange(own.Select((box, node) =>
-                new PlacedBox(box, columns[graph.ColumnOf(node)].X, middles[node] - (BoxHeight / 2), columns[graph.ColumnOf(node)].Width)));
+
+            // The nodes after the boxes are dummy nodes, which need space only for a line.
+            var middlesInPart = graph.Place(Sweeps, node => node < partBoxes.Count ? BoxHeight + RowGap : RowGap);
+            var middles = Array.ConvertAll(middlesInPart, middle => top + middle);
+            for (var node = 0; node < partBoxes.Count; node++)
+            {
+                var column = columns[graph.ColumnOf(node)];
+                boxes.Add(new PlacedBox(partBoxes[node], column.X, middles[node] - (BoxHeight / 2), column.Width));
+            }
+
             lines.AddRange(graph.Ways.Select(way => new PlacedLine(way.Line, PointsOf(graph, way, columns, middles))));
-            bottom = Math.Max(middles.Take(own.Count).Max() + (BoxHeight / 2), middles.Max());
+            bottom = Math.Max(middles.Take(partBoxes.Count).Max() + (BoxHeight / 2), middles.Max());
         }
 
         return new FlowLayout(boxes, lines, Math.Max(0, right), Math.Max(0, bottom));

@@ -53,18 +53,19 @@ public sealed record FlowBox(
     public static string IdOf(FlowKind kind, string name) => $"{kind.ToString().ToLowerInvariant()}:{name}";
 
     /// <summary>One box for several of the same kind and condition, with the sums of their figures.</summary>
-    internal static FlowBox Fold(string prefix, IReadOnlyList<FlowBox> boxes) => new(
-        boxes[0].Kind,
-        prefix,
-        boxes.All(box => box.State == boxes[0].State) ? boxes[0].State : null,
-        boxes.Any(box => box.Lag is not null) ? boxes.Sum(box => box.Lag) : null,
-        boxes.Any(box => box.IsBehind),
-        boxes.Sum(box => box.RecordsPerSecond))
+    internal static FlowBox Fold(string prefix, IReadOnlyList<FlowBox> boxes)
     {
-        Folded = boxes.Count,
-        Condition = boxes[0].Condition,
-        Id = $"folded {boxes[0].Id}",
-    };
+        var first = boxes[0];
+        var commonState = boxes.All(box => box.State == first.State) ? first.State : null;
+        var totalLag = boxes.Any(box => box.Lag is not null) ? boxes.Sum(box => box.Lag) : null;
+        var isBehind = boxes.Any(box => box.IsBehind);
+        return new(first.Kind, prefix, commonState, totalLag, isBehind, boxes.Sum(box => box.RecordsPerSecond))
+        {
+            Folded = boxes.Count,
+            Condition = first.Condition,
+            Id = $"folded {first.Id}",
+        };
+    }
 }
 
 /// <summary>Records flow from one box to another. Both are given by their ids.</summary>
@@ -93,22 +94,26 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
     /// <param name="within">The prefix that the user has opened: its boxes are folded by their next word. Null for none.</param>
     public FlowMap Fold(string? within)
     {
-        var shared = Prefixes.Shared([.. Boxes.Select(box => box.Name).Where(name => Prefixes.Has(name, within))], within);
-        var places = new Dictionary<string, FlowBox>();
-        var fed = Lines.Select(line => line.To).ToHashSet();
-        foreach (var alike in Boxes.GroupBy(
-            box => (box.Kind, box.Condition, IsSink: box.Kind == FlowKind.Connector && fed.Contains(box.Id), Prefix: Prefixes.Of(box.Name, shared))))
+        var sharedPrefix = Prefixes.Shared([.. Boxes.Select(box => box.Name).Where(name => Prefixes.Has(name, within))], within);
+        var replacements = new Dictionary<string, FlowBox>();
+        var idsWithInput = Lines.Select(line => line.To).ToHashSet();
+        var groups = Boxes.GroupBy(box => (
+            box.Kind,
+            box.Condition,
+            IsSink: box.Kind == FlowKind.Connector && idsWithInput.Contains(box.Id),
+            Prefix: Prefixes.Of(box.Name, sharedPrefix)));
+        foreach (var group in groups)
         {
-            var folded = alike.Key.Prefix is { } prefix && alike.Count() >= MinFolded ? FlowBox.Fold(prefix, [.. alike]) : null;
-            foreach (var box in alike)
+            var folded = group.Key.Prefix is { } prefix && group.Count() >= MinFolded ? FlowBox.Fold(prefix, [.. group]) : null;
+            foreach (var box in group)
             {
-                places[box.Id] = folded ?? box;
+                replacements[box.Id] = folded ?? box;
             }
         }
 
         return new FlowMap(
-            [.. Boxes.Select(box => places[box.Id]).Distinct()],
-            [.. Lines.Select(line => new FlowLine(places[line.From].Id, places[line.To].Id)).Distinct()]);
+            [.. Boxes.Select(box => replacements[box.Id]).Distinct()],
+            [.. Lines.Select(line => new FlowLine(replacements[line.From].Id, replacements[line.To].Id)).Distinct()]);
     }
 
     /// <summary>Limits the number of boxes. Keeps those that fail first, then those with the greatest lags and rates.</summary>
@@ -123,7 +128,7 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
     /// <summary>The parts that no line connects, the worst first.</summary>
     internal IEnumerable<FlowMap> Parts()
     {
-        var beside = Lines.Concat(Lines.Select(line => new FlowLine(line.To, line.From))).ToLookup(line => line.From, line => line.To);
+        var neighbours = Lines.Concat(Lines.Select(line => new FlowLine(line.To, line.From))).ToLookup(line => line.From, line => line.To);
         var seen = new HashSet<string>();
         // Rates change all the time, and would make the parts change places.
         var worstFirst = this with
@@ -137,7 +142,7 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
         };
         foreach (var box in worstFirst.Boxes.Where(box => !seen.Contains(box.Id)))
         {
-            var part = Follow(box.Id, beside);
+            var part = Follow(box.Id, neighbours);
             seen.UnionWith(part);
             yield return worstFirst.Of(part);
         }
@@ -146,8 +151,8 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
     private FlowMap WithNeighbours(Func<FlowBox, bool> isWanted)
     {
         var found = Boxes.Where(isWanted).Select(box => box.Id).ToHashSet();
-        var beside = Lines.Where(line => found.Contains(line.From) || found.Contains(line.To)).SelectMany(line => new[] { line.From, line.To });
-        return Of([.. found, .. beside]);
+        var neighbours = Lines.Where(line => found.Contains(line.From) || found.Contains(line.To)).SelectMany(line => new[] { line.From, line.To });
+        return Of([.. found, .. neighbours]);
     }
 
     private FlowMap Of(HashSet<string> ids) =>
@@ -156,12 +161,15 @@ public sealed record FlowMap(IReadOnlyList<FlowBox> Boxes, IReadOnlyList<FlowLin
     private static HashSet<string> Follow(string start, ILookup<string, string> next)
     {
         var seen = new HashSet<string> { start };
-        var open = new Stack<string>([start]);
-        while (open.TryPop(out var id))
+        var pending = new Stack<string>([start]);
+        while (pending.TryPop(out var id))
         {
-            foreach (var text in next[id].Where(seen.Add))
+            foreach (var neighbour in next[id])
             {
-                open.Push(text);
+                if (seen.Add(neighbour))
+                {
+                    pending.Push(neighbour);
+                }
             }
         }
 

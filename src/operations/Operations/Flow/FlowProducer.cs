@@ -33,12 +33,12 @@ public sealed record FlowProducer(string? TransactionalId, long? Id, IReadOnlyLi
         var writers = described.GroupBy(pair => pair.Key.Topic)
             .ToDictionary(topic => topic.Key, topic => ActiveAmong([.. topic.SelectMany(pair => pair.Value)]));
         var names = writers.Values.Any(ids => ids.Count > 0) ? await NamesAsync(admin, cancellation).ConfigureAwait(false) : [];
-        return
-        [
-            .. writers.SelectMany(topic => topic.Value.Select(id => (Id: id, Topic: topic.Key))).GroupBy(entry => entry.Id, entry => entry.Topic)
-                .Select(group => new FlowProducer(names.GetValueOrDefault(group.Key), group.Key, [.. group.Order(StringComparer.Ordinal)])),
-            .. writers.Where(topic => topic.Value.Count == 0).Select(topic => new FlowProducer(null, null, [topic.Key])),
-        ];
+        var idempotentProducers = writers.SelectMany(topic => topic.Value.Select(id => (Id: id, Topic: topic.Key)))
+            .GroupBy(entry => entry.Id, entry => entry.Topic)
+            .Select(group => new FlowProducer(names.GetValueOrDefault(group.Key), group.Key, [.. group.Order(StringComparer.Ordinal)]));
+        var otherProducers = writers.Where(topic => topic.Value.Count == 0)
+            .Select(topic => new FlowProducer(null, null, [topic.Key]));
+        return [.. idempotentProducers, .. otherProducers];
     }
 
     private static HashSet<long> ActiveAmong(IReadOnlyList<ProducerState> producers)

@@ -49,22 +49,20 @@ public sealed record FlowSnapshot(
         var groups = await client.Admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false);
         var lags = await client.LagOfGroupsAsync([.. groups.Select(group => group.Id)], cancellation: cancellation).ConfigureAwait(false);
         await Task.WhenAll(topics, connectors, catalog).ConfigureAwait(false);
-        var survey = new FlowSnapshot(
+        var snapshot = new FlowSnapshot(
             (await topics.ConfigureAwait(false)).Topics, lags, groups, await connectors.ConfigureAwait(false), await catalog.ConfigureAwait(false))
         {
             Mirrors = (await mirrors.ConfigureAwait(false)).Items,
         };
-        var known = survey.Connectors.Where(connector => !connector.IsSink)
+        var serviceTopics = snapshot.Connectors.Where(connector => !connector.IsSink)
             .SelectMany(connector => connector.Topics)
-            .Concat(survey.Sql.Queries.SelectMany(query => survey.TopicsOf(query.Writes)))
-            .Concat(survey.Mirrors.SelectMany(mirror => mirror.Topics).Where(topic => !topic.IsWritable()).Select(topic => topic.Name))
+            .Concat(snapshot.Sql.Queries.SelectMany(query => snapshot.TopicsOf(query.Writes)))
+            .Concat(snapshot.Mirrors.SelectMany(mirror => mirror.Topics).Where(topic => !topic.IsWritable()).Select(topic => topic.Name))
             .Concat(TopicsOfWorkers)
             .ToHashSet();
-        return survey with
-        {
-            Producers = await FlowProducer.ListAsync(
-                client.Admin, survey.Topics.Where(topic => !topic.IsInternal && !known.Contains(topic.Name)), cancellation).ConfigureAwait(false)
-        };
+        var applicationTopics = snapshot.Topics.Where(topic => !topic.IsInternal && !serviceTopics.Contains(topic.Name));
+        var producers = await FlowProducer.ListAsync(client.Admin, applicationTopics, cancellation).ConfigureAwait(false);
+        return snapshot with { Producers = producers };
     }
 
     /// <summary>The flow, without topics that nothing reads or writes as far as the cluster knows.</summary>
@@ -72,15 +70,15 @@ public sealed record FlowSnapshot(
     {
         var boxes = new Dictionary<string, FlowBox>();
         var lines = new HashSet<FlowLine>();
-        var ofOthers = new HashSet<string>();
+        var groupsWithBox = new HashSet<string>();
         var rates = Topics.ToDictionary(topic => topic.Name, topic => topic.RecordsPerSecond);
         foreach (var mirror in Mirrors)
         {
             var box = BoxOf(mirror);
             boxes.Add(box.Id, box);
-            Write(box, mirror.Topics.Where(topic => topic.IsFromSource()).Select(topic => topic.Name));
+            AddOutputLines(box, mirror.Topics.Where(topic => topic.IsFromSource()).Select(topic => topic.Name));
             lines.UnionWith(mirror.Topics.Where(topic => topic.State is MirrorState.Returning or MirrorState.HandingBack)
-                .Select(topic => new FlowLine(IdOf(topic.Name), box.Id)));
+                .Select(topic => new FlowLine(AddTopicBox(topic.Name), box.Id)));
         }
 
         foreach (var connector in Connectors)
@@ -89,12 +87,12 @@ public sealed record FlowSnapshot(
             var box = new FlowBox(FlowKind.Connector, status.Name) { Condition = status.Condition, Reason = status.Reason };
             if (connector.IsSink)
             {
-                Read(box, status.Group, connector.Topics);
+                AddReader(box, status.Group, connector.Topics);
             }
             else
             {
                 boxes.Add(box.Id, box);
-                Write(box, connector.Topics);
+                AddOutputLines(box, connector.Topics);
             }
         }
 
@@ -102,15 +100,15 @@ public sealed record FlowSnapshot(
         {
             var box = new FlowBox(FlowKind.Producer, producer.TransactionalId!);
             boxes.TryAdd(box.Id, box);
-            Write(box, producer.Topics);
+            AddOutputLines(box, producer.Topics);
         }
 
         // An application may have hundreds of producers, so producers of the same topics share one box.
-        foreach (var alike in Producers.Where(producer => producer.TransactionalId is null).GroupBy(producer => string.Join(", ", producer.Topics)))
+        foreach (var producerGroup in Producers.Where(producer => producer.TransactionalId is null).GroupBy(producer => string.Join(", ", producer.Topics)))
         {
-            var box = new FlowBox(FlowKind.Producer, alike.Key) { Nameless = alike.Count(producer => producer.Id is not null) };
+            var box = new FlowBox(FlowKind.Producer, producerGroup.Key) { Nameless = producerGroup.Count(producer => producer.Id is not null) };
             boxes.TryAdd(box.Id, box);
-            Write(box, alike.First().Topics);
+            AddOutputLines(box, producerGroup.First().Topics);
         }
 
         foreach (var query in Sql.Queries)
@@ -120,13 +118,13 @@ public sealed record FlowSnapshot(
                 Condition = QueryFacts.Of(query).Condition,
                 Reason = query.HasFailed ? query.Failure?.Message : query.Reason,
             };
-            Read(box, query.Group, TopicsOf(query.Reads));
-            Write(box, TopicsOf(query.Writes));
+            AddReader(box, query.Group, TopicsOf(query.Reads));
+            AddOutputLines(box, TopicsOf(query.Writes));
         }
 
-        foreach (var group in Groups.Where(group => !ofOthers.Contains(group.Id) && Lags.GetValueOrDefault(group.Id) is { Partitions.Count: > 0 }))
+        foreach (var group in Groups.Where(group => !groupsWithBox.Contains(group.Id) && Lags.GetValueOrDefault(group.Id) is { Partitions.Count: > 0 }))
         {
-            Read(
+            AddReader(
                 new FlowBox(FlowKind.Group, group.Id, group.State),
                 group.Id,
                 Lags[group.Id].Partitions.Select(partition => partition.Partition.Topic).Distinct());
@@ -134,47 +132,48 @@ public sealed record FlowSnapshot(
 
         return new FlowMap([.. boxes.Values], [.. lines]);
 
-        string IdOf(string topic)
+        string AddTopicBox(string topic)
         {
             var box = new FlowBox(FlowKind.Topic, topic, RecordsPerSecond: rates.GetValueOrDefault(topic));
             boxes.TryAdd(box.Id, box);
             return box.Id;
         }
 
-        void Read(FlowBox reader, string? group, IEnumerable<string> topics)
+        void AddReader(FlowBox reader, string? group, IEnumerable<string> topics)
         {
             var lag = Lags.GetValueOrDefault(group ?? "")?.Records;
-            var read = topics.ToList();
+            var inputTopics = topics.ToList();
             // Null while a rate is unknown. The reader then does not count as behind.
-            var perSecond = read.Select(topic => rates.GetValueOrDefault(topic)).Aggregate((double?)0, (sum, rate) => sum + rate);
-            boxes.Add(
-                reader.Id,
-                reader with { Lag = lag, IsBehind = lag > perSecond * (reader.Kind == FlowKind.Connector ? SecondsOfSinks : SecondsOfCommits) });
-            ofOthers.Add(group ?? "");
-            lines.UnionWith(read.Select(topic => new FlowLine(IdOf(topic), reader.Id)));
+            var perSecond = inputTopics.Select(topic => rates.GetValueOrDefault(topic)).Aggregate((double?)0, (sum, rate) => sum + rate);
+            var normalLagSeconds = reader.Kind == FlowKind.Connector ? SecondsOfSinks : SecondsOfCommits;
+            boxes.Add(reader.Id, reader with { Lag = lag, IsBehind = lag > perSecond * normalLagSeconds });
+            groupsWithBox.Add(group ?? "");
+            lines.UnionWith(inputTopics.Select(topic => new FlowLine(AddTopicBox(topic), reader.Id)));
         }
 
-        void Write(FlowBox writer, IEnumerable<string> topics) => lines.UnionWith(topics.Select(topic => new FlowLine(writer.Id, IdOf(topic))));
+        void AddOutputLines(FlowBox writer, IEnumerable<string> topics) => lines.UnionWith(topics.Select(topic => new FlowLine(writer.Id, AddTopicBox(topic))));
     }
 
-    private static FlowBox BoxOf(MirrorStatus mirror) => new(
-        FlowKind.Mirror,
-        mirror.Name,
-        mirror.Health is MirrorHealth.Switched or MirrorHealth.Returning or MirrorHealth.Switching or MirrorHealth.Unknown
-            ? mirror.Health.ToString()
-            : null,
-        mirror.Topics.Any(topic => topic.RecordsBehind is not null) ? mirror.Topics.Sum(topic => topic.RecordsBehind) : null,
-        mirror.Topics.Any(topic => topic.Health == MirrorHealth.Behind))
+    private static FlowBox BoxOf(MirrorStatus mirror)
     {
-        Source = mirror.Source,
-        Condition = mirror.Health switch
+        var showsHealth = mirror.Health
+            is MirrorHealth.Switched or MirrorHealth.Returning or MirrorHealth.Switching or MirrorHealth.Unknown;
+        var state = showsHealth ? mirror.Health.ToString() : null;
+        var isLagKnown = mirror.Topics.Any(topic => topic.RecordsBehind is not null);
+        var lag = isLagKnown ? mirror.Topics.Sum(topic => topic.RecordsBehind) : null;
+        var isBehind = mirror.Topics.Any(topic => topic.Health == MirrorHealth.Behind);
+        return new(FlowKind.Mirror, mirror.Name, state, lag, isBehind)
         {
-            MirrorHealth.Failing => Condition.Failed,
-            MirrorHealth.Paused => Condition.Paused,
-            _ => Condition.Running,
-        },
-        Reason = mirror.Summary,
-    };
+            Source = mirror.Source,
+            Condition = mirror.Health switch
+            {
+                MirrorHealth.Failing => Condition.Failed,
+                MirrorHealth.Paused => Condition.Paused,
+                _ => Condition.Running,
+            },
+            Reason = mirror.Summary,
+        };
+    }
 
     /// <param name="sources">Streams and tables.</param>
     private IEnumerable<string> TopicsOf(IEnumerable<string> sources)

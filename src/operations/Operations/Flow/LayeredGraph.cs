@@ -14,7 +14,11 @@ internal sealed class LayeredGraph
         var lines = map.Lines.Where(line => line.From != line.To).Select(line => (line, From: index[line.From], To: index[line.To])).ToList();
         var forward = WithoutCycles(map.Boxes.Count, [.. lines.Select(line => (line.From, line.To))]);
         _column = [.. ColumnsOf(map.Boxes.Count, forward)];
-        map.Boxes.ToList().ForEach(_ => AddNode());
+        for (var box = 0; box < map.Boxes.Count; box++)
+        {
+            AddNode();
+        }
+
         var ways = new List<Way>();
         foreach (var ((line, from, _), (start, end)) in lines.Zip(forward))
         {
@@ -60,16 +64,19 @@ internal sealed class LayeredGraph
         var fewest = Crossings();
         for (var sweep = 0; sweep < sweeps && fewest > 0; sweep++)
         {
-            var isForward = sweep % 2 == 0;
-            foreach (var column in isForward ? Enumerable.Range(1, Columns - 1) : Enumerable.Range(0, Columns - 1).Reverse())
+            if (sweep % 2 == 0)
             {
-                var places = PlacesIn(isForward ? column - 1 : column + 1);
-                var wishes = _order[column].Select((node, at) => (node, at))
-                    .ToDictionary(
-                        entry => entry.node,
-                        entry => (isForward ? _left : _right)[entry.node] is { Count: > 0 } beside ? beside.Average(other =>
-                            places[other]) : entry.at);
-                _order[column] = [.. _order[column].OrderBy(node => wishes[node])];
+                for (var column = 1; column < Columns; column++)
+                {
+                    SortByBarycenter(column, column - 1, _left);
+                }
+            }
+            else
+            {
+                for (var column = Columns - 2; column >= 0; column--)
+                {
+                    SortByBarycenter(column, column + 1, _right);
+                }
             }
 
             var crossings = Crossings();
@@ -99,16 +106,11 @@ internal sealed class LayeredGraph
 
         for (var sweep = 0; sweep < sweeps; sweep++)
         {
-            foreach (var column in sweep % 2 == 0 ? _order : _order.Reverse())
+            var columns = sweep % 2 == 0 ? _order : _order.Reverse();
+            foreach (var column in columns)
             {
-                Settle(
-                    column,
-                    [
-                        .. column.Select(
-                            node => _left[node].Concat(_right[node]).Select(other => middles[other]).DefaultIfEmpty(middles[node]).Average())
-                    ],
-                    capacityOf,
-                    middles);
+                var targets = column.ConvertAll(node => AverageNeighbourMiddles(node, middles));
+                Settle(column, targets, capacityOf, middles);
             }
         }
 
@@ -116,18 +118,40 @@ internal sealed class LayeredGraph
         return [.. middles.Select(middle => middle - top)];
     }
 
+    /// <summary>Sorts a column by the average row of each node's neighbours in an adjacent column.</summary>
+    private void SortByBarycenter(int column, int adjacentColumn, List<List<int>> neighboursByNode)
+    {
+        var adjacentRows = PlacesIn(adjacentColumn);
+        var barycenters = new Dictionary<int, double>();
+        foreach (var (row, node) in _order[column].Index())
+        {
+            var neighbours = neighboursByNode[node];
+            barycenters[node] = neighbours.Count > 0 ? neighbours.Average(other => adjacentRows[other]) : row;
+        }
+
+        _order[column] = [.. _order[column].OrderBy(node => barycenters[node])];
+    }
+
+    private double AverageNeighbourMiddles(int node, double[] middles) =>
+        _left[node].Concat(_right[node]).Select(other => middles[other]).DefaultIfEmpty(middles[node]).Average();
+
     /// <summary>
     /// Finds the positions nearest to the wanted ones that keep the order and spacing of the nodes. Neighbours that would overlap move together.
     /// </summary>
-    private static void Settle(List<int> column, List<double> wishes, Func<int, double> capacityOf, double[] middles)
+    private static void Settle(List<int> column, List<double> targets, Func<int, double> capacityOf, double[] middles)
     {
         var offsets = new double[column.Count];
         var offset = 0.0;
         var blocks = new List<(double Sum, int Count)>();
         for (var at = 0; at < column.Count; at++)
         {
-            offsets[at] = offset += at == 0 ? 0 : (capacityOf(column[at - 1]) + capacityOf(column[at])) / 2;
-            blocks.Add((wishes[at] - offsets[at], 1));
+            if (at > 0)
+            {
+                offset += (capacityOf(column[at - 1]) + capacityOf(column[at])) / 2;
+            }
+
+            offsets[at] = offset;
+            blocks.Add((targets[at] - offsets[at], 1));
             while (blocks is [.., var before, var last] && before.Sum / before.Count > last.Sum / last.Count)
             {
                 blocks.RemoveRange(blocks.Count - 2, 2);
@@ -186,12 +210,12 @@ internal sealed class LayeredGraph
     /// <summary>Reverses the lines that close a cycle.</summary>
     private static List<(int From, int To)> WithoutCycles(int count, IReadOnlyList<(int From, int To)> lines)
     {
-        var next = lines.Select((line, at) => (line, at)).ToLookup(entry => entry.line.From, entry => entry.at);
-        var hasBeginning = lines.Select(line => line.To).ToHashSet();
+        var outgoingLines = lines.Select((line, at) => (line, at)).ToLookup(entry => entry.line.From, entry => entry.at);
+        var nodesWithInput = lines.Select(line => line.To).ToHashSet();
         var state = new byte[count];
-        var turned = new HashSet<int>();
+        var reversed = new HashSet<int>();
         const byte open = 1, done = 2;
-        foreach (var start in Enumerable.Range(0, count).OrderBy(hasBeginning.Contains))
+        foreach (var start in Enumerable.Range(0, count).OrderBy(nodesWithInput.Contains))
         {
             if (state[start] == done)
             {
@@ -199,20 +223,20 @@ internal sealed class LayeredGraph
             }
 
             // Use an explicit stack and not recursion, because a chain may be long.
-            var way = new Stack<(int Node, IEnumerator<int> Lines)>();
+            var path = new Stack<(int Node, IEnumerator<int> Lines)>();
             Enter(start);
-            while (way.TryPeek(out var top))
+            while (path.TryPeek(out var top))
             {
                 if (!top.Lines.MoveNext())
                 {
-                    state[way.Pop().Node] = done;
+                    state[path.Pop().Node] = done;
                     continue;
                 }
 
                 var to = lines[top.Lines.Current].To;
                 if (state[to] == open)
                 {
-                    turned.Add(top.Lines.Current);
+                    reversed.Add(top.Lines.Current);
                 }
                 else if (state[to] != done)
                 {
@@ -223,31 +247,33 @@ internal sealed class LayeredGraph
             void Enter(int node)
             {
                 state[node] = open;
-                way.Push((node, next[node].GetEnumerator()));
+                path.Push((node, outgoingLines[node].GetEnumerator()));
             }
         }
 
-        return [.. lines.Select((line, at) => turned.Contains(at) ? (line.To, line.From) : line)];
+        return [.. lines.Select((line, at) => reversed.Contains(at) ? (line.To, line.From) : line)];
     }
 
     /// <summary>Puts each node one column after its last predecessor. A node without predecessors goes directly before its first successor.</summary>
     private static int[] ColumnsOf(int count, IReadOnlyList<(int From, int To)> lines)
     {
         var columns = new int[count];
-        var waiting = new int[count];
-        var next = lines.ToLookup(line => line.From, line => line.To);
+        var pendingInputs = new int[count];
+        var successors = lines.ToLookup(line => line.From, line => line.To);
         foreach (var (_, to) in lines)
         {
-            waiting[to]++;
+            pendingInputs[to]++;
         }
 
-        bool[] isFirst = [.. waiting.Select(before => before == 0)];
-        for (var ready = new Queue<int>(Enumerable.Range(0, count).Where(node => isFirst[node])); ready.TryDequeue(out var node);)
+        bool[] isFirst = [.. pendingInputs.Select(before => before == 0)];
+        var ready = new Queue<int>(Enumerable.Range(0, count).Where(node => isFirst[node]));
+        while (ready.TryDequeue(out var node))
         {
-            foreach (var to in next[node])
+            foreach (var to in successors[node])
             {
                 columns[to] = Math.Max(columns[to], columns[node] + 1);
-                if (--waiting[to] == 0)
+                pendingInputs[to]--;
+                if (pendingInputs[to] == 0)
                 {
                     ready.Enqueue(to);
                 }
@@ -256,7 +282,10 @@ internal sealed class LayeredGraph
 
         for (var node = 0; node < count; node++)
         {
-            columns[node] = isFirst[node] && next[node].Any() ? next[node].Min(to => columns[to]) - 1 : columns[node];
+            if (isFirst[node] && successors[node].Any())
+            {
+                columns[node] = successors[node].Min(to => columns[to]) - 1;
+            }
         }
 
         return columns;

@@ -15,9 +15,18 @@ internal sealed class GroupCoordinators(IReadOnlyList<PartitionDescription> part
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(5);
 
     /// <inheritdoc cref="GroupPage.Problem"/>
-    public string? Problem => partitions.Any(partition => partition.Leader is null)
-        ? $"Groups without a coordinator are not listed, and their state is unknown: {NoLeader}"
-        : lacksQuorum ? $"The state of consumer groups is unknown: {NoQuorum}" : null;
+    public string? Problem
+    {
+        get
+        {
+            if (partitions.Any(partition => partition.Leader is null))
+            {
+                return $"Groups without a coordinator are not listed, and their state is unknown: {NoLeader}";
+            }
+
+            return lacksQuorum ? $"The state of consumer groups is unknown: {NoQuorum}" : null;
+        }
+    }
 
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public static async Task<GroupCoordinators> ReadAsync(AdminClient admin, CancellationToken cancellation)

@@ -28,23 +28,19 @@ public static class GroupInspection
 
         private async Task<GroupDetails> ReadGroupAsync(string group, bool withTimes, CancellationToken cancellation)
         {
-            var lagging = client.LagOfGroupAsync(group, withTimes, cancellation);
-            var described = client.Admin.DescribeGroupAsync(group, cancellation: cancellation);
-            await Task.WhenAll(described, lagging).ConfigureAwait(false);
-            var description = described.Result;
-            var lag = lagging.Result;
+            var lagRequest = client.LagOfGroupAsync(group, withTimes, cancellation);
+            var descriptionRequest = client.Admin.DescribeGroupAsync(group, cancellation: cancellation);
+            await Task.WhenAll(descriptionRequest, lagRequest).ConfigureAwait(false);
+            var description = descriptionRequest.Result;
+            var lag = lagRequest.Result;
             var lags = lag.Partitions.ToDictionary(partition => partition.Partition);
             var members = description.Members.SelectMany(member => member.Partitions.Select(partition => (partition, member)))
                 .ToLookup(entry => entry.partition, entry => entry.member);
-            return new GroupDetails(
-                description,
-                lag,
-                [
-                    .. lags.Keys.Union(members.Select(member => member.Key))
-                        .OrderBy(partition => partition.Topic, StringComparer.Ordinal)
-                        .ThenBy(partition => partition.Partition)
-                        .Select(partition => new GroupPartition(partition, lags.GetValueOrDefault(partition), [.. members[partition]])),
-                ]);
+            var partitions = lags.Keys.Union(members.Select(member => member.Key))
+                .OrderBy(partition => partition.Topic, StringComparer.Ordinal)
+                .ThenBy(partition => partition.Partition)
+                .Select(partition => new GroupPartition(partition, lags.GetValueOrDefault(partition), [.. members[partition]]));
+            return new GroupDetails(description, lag, [.. partitions]);
         }
     }
 }

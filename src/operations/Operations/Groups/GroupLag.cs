@@ -22,12 +22,26 @@ public sealed record GroupLag(string Group, IReadOnlyList<PartitionLag> Partitio
     public long Records { get; } = Partitions.Sum(partition => partition.Records ?? 0);
 
     /// <summary>The lag to show. Null if the group has committed no offset, or seems to have read all while an end offset is unknown.</summary>
-    public long? KnownRecords => Partitions.Count == 0 || (Records == 0 && Partitions.Any(partition => partition.End is null)) ? null : Records;
+    public long? KnownRecords
+    {
+        get
+        {
+            var mayHideLag = Records == 0 && Partitions.Any(partition => partition.End is null);
+            return Partitions.Count == 0 || mayHideLag ? null : Records;
+        }
+    }
 
     /// <summary>The timestamp of the oldest unread record; null as for <see cref="PartitionLag.UnreadSince"/>.</summary>
     public DateTimeOffset? UnreadSince { get; } = Partitions.Min(partition => partition.UnreadSince);
 
     /// <summary>The age of the oldest unread record: the group's lag in time. Zero if all is read; null if the age is unknown.</summary>
-    public TimeSpan? Age(DateTimeOffset now) =>
-        UnreadSince is { } since ? (now > since ? now - since : TimeSpan.Zero) : KnownRecords == 0 ? TimeSpan.Zero : null;
+    public TimeSpan? Age(DateTimeOffset now)
+    {
+        if (UnreadSince is { } since)
+        {
+            return now > since ? now - since : TimeSpan.Zero;
+        }
+
+        return KnownRecords == 0 ? TimeSpan.Zero : null;
+    }
 }

@@ -18,10 +18,14 @@ public static class GroupLags
         {
             var offsets = await client.Admin.ListGroupOffsetsAsync(group, cancellation).ConfigureAwait(false);
             // A group without committed offsets may be a share group, whose offsets need another request.
-            offsets = offsets.Count > 0
-                ? offsets
-                : (await client.Admin.OffsetsOfGroupsAsync([group], cancellation).ConfigureAwait(false)).GetValueOrDefault(group, offsets);
-            return (await LagsAsync(client, [new(group, offsets)], withTimes, cancellation).ConfigureAwait(false))[0];
+            if (offsets.Count == 0)
+            {
+                var offsetsByGroup = await client.Admin.OffsetsOfGroupsAsync([group], cancellation).ConfigureAwait(false);
+                offsets = offsetsByGroup.GetValueOrDefault(group, offsets);
+            }
+
+            var lags = await LagsAsync(client, [new(group, offsets)], withTimes, cancellation).ConfigureAwait(false);
+            return lags[0];
         }
 
         /// <summary>The lags of several groups, without those whose offsets cannot be read.</summary>
@@ -59,12 +63,20 @@ public static class GroupLags
         var offsets = groups.ToList();
         var ends = await PartitionOffsets.FindAsync(
             client, [.. offsets.SelectMany(group => group.Value.Keys).Distinct()], OffsetSpec.Latest, cancellation).ConfigureAwait(false);
-        var lags = offsets.ConvertAll(group => new GroupLag(
-            group.Key,
-            [
-                .. group.Value.Select(pair => new PartitionLag(pair.Key, pair.Value.Offset, ends.TryGetValue(pair.Key, out var end) ? end : null))
-                    .OrderBy(lag => lag.Partition.Topic, StringComparer.Ordinal).ThenBy(lag => lag.Partition.Partition),
-            ]));
+        var lags = offsets.ConvertAll(group => CreateGroupLag(group.Key, group.Value, ends));
         return withTimes ? await UnreadRecords.FindTimesAsync(client, lags, cancellation).ConfigureAwait(false) : lags;
+    }
+
+    private static GroupLag CreateGroupLag(
+        string group,
+        IReadOnlyDictionary<TopicPartition, CommittedOffset> committed,
+        IReadOnlyDictionary<TopicPartition, long> endOffsets)
+    {
+        var partitions = committed.Select(pair => new PartitionLag(pair.Key, pair.Value.Offset, FindEndOffset(pair.Key)))
+            .OrderBy(lag => lag.Partition.Topic, StringComparer.Ordinal)
+            .ThenBy(lag => lag.Partition.Partition);
+        return new GroupLag(group, [.. partitions]);
+
+        long? FindEndOffset(TopicPartition partition) => endOffsets.TryGetValue(partition, out var end) ? end : null;
     }
 }

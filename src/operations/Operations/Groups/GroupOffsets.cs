@@ -16,15 +16,15 @@ public static class GroupOffsets
             IEnumerable<string> groups, CancellationToken cancellation = default)
         {
             var committed = (await admin.ListGroupOffsetsAsync(groups, cancellation: cancellation).ConfigureAwait(false)).Values;
-            var without = committed.Where(pair => pair.Value.Count == 0).Select(pair => pair.Key).ToList();
-            if (without.Count == 0)
+            var groupsWithoutOffsets = committed.Where(pair => pair.Value.Count == 0).Select(pair => pair.Key).ToList();
+            if (groupsWithoutOffsets.Count == 0)
             {
                 return committed;
             }
 
             // Groups without committed offsets may be share groups. This request fails for all other groups, and on older clusters.
-            var shared = (await admin.ListShareOffsetsAsync(without, cancellation).ConfigureAwait(false)).Values;
-            return committed.ToDictionary(pair => pair.Key, pair => shared.GetValueOrDefault(pair.Key, pair.Value));
+            var shareOffsets = (await admin.ListShareOffsetsAsync(groupsWithoutOffsets, cancellation).ConfigureAwait(false)).Values;
+            return committed.ToDictionary(pair => pair.Key, pair => shareOffsets.GetValueOrDefault(pair.Key, pair.Value));
         }
 
         /// <summary>Deletes a group's offsets for a topic.</summary>
@@ -37,8 +37,8 @@ public static class GroupOffsets
                 return;
             }
 
-            var partitions =
-                (await admin.ListGroupOffsetsAsync(group.Id, cancellation).ConfigureAwait(false)).Keys.Where(partition => partition.Topic == topic);
+            var offsets = await admin.ListGroupOffsetsAsync(group.Id, cancellation).ConfigureAwait(false);
+            var partitions = offsets.Keys.Where(partition => partition.Topic == topic);
             (await admin.DeleteGroupOffsetsAsync(group.Id, partitions, cancellation).ConfigureAwait(false)).ThrowIfFailed();
         }
     }

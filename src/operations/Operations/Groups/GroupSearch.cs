@@ -71,46 +71,70 @@ public static class GroupSearch
         private async Task<GroupPage> ReadPageAsync(GroupQuery query, GroupCoordinators coordinators, CancellationToken cancellation)
         {
             var all = await client.Admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false);
-            var named = all.Select(group => group with { State = coordinators.StateOf(group.State) })
-                .Where(group =>
-                    group.Id.Contains(query.Text, StringComparison.OrdinalIgnoreCase)
-                    && (query.Type is null || group.Type.Equals(query.Type, StringComparison.OrdinalIgnoreCase)))
+            var candidates = all.Select(group => group with { State = coordinators.StateOf(group.State) })
+                .Where(group => group.Id.Contains(query.Text, StringComparison.OrdinalIgnoreCase))
+                .Where(group => MatchesFilter(group.Type, query.Type))
                 .ToList();
-            var found = named.FindAll(group =>
-                Prefixes.Has(group.Id, query.Prefix) && (query.State is null || group.State.Equals(query.State, StringComparison.OrdinalIgnoreCase)));
-            var lags = query.Order == GroupOrder.Lag
-                ? await client.LagOfGroupsAsync([.. named.Select(group => group.Id)], cancellation: cancellation).ConfigureAwait(false)
-                : null;
-            IComparer<GroupListing> order = Comparer<GroupListing>.Create(query.Order switch
+            var found = candidates.FindAll(group => Prefixes.Has(group.Id, query.Prefix) && MatchesFilter(group.State, query.State));
+
+            IReadOnlyDictionary<string, GroupLag>? lags = null;
+            if (query.Order == GroupOrder.Lag)
             {
-                GroupOrder.State => (one, other) => string.CompareOrdinal(one.State, other.State),
-                GroupOrder.Lag =>
-                    (one, other) => Nullable.Compare(lags!.GetValueOrDefault(one.Id)?.KnownRecords, lags!.GetValueOrDefault(other.Id)?.KnownRecords),
-                _ => (one, other) => string.CompareOrdinal(one.Id, other.Id),
-            });
+                lags = await client.LagOfGroupsAsync([.. candidates.Select(group => group.Id)], cancellation: cancellation).ConfigureAwait(false);
+            }
+
+            var order = Comparer<GroupListing>.Create(ChooseComparison(query.Order, lags));
             var sorted = query.IsDescending ? found.OrderDescending(order) : found.Order(order);
             var page = sorted.ThenBy(group => group.Id, StringComparer.Ordinal).Skip(query.Skip).Take(query.Take).ToList();
 
             var ids = page.ConvertAll(group => group.Id);
             var described = client.Admin.DescribeGroupsAsync(ids, cancellation: cancellation);
-            var shown = lags is null
-                ? await client.LagOfGroupsAsync(ids, query.WithTimes, cancellation).ConfigureAwait(false)
-                : await WithTimesAsync(client, [.. ids.Where(lags.ContainsKey).Select(id => lags[id])], query.WithTimes, cancellation)
-                    .ConfigureAwait(false);
-            var members = (await described.ConfigureAwait(false)).Values;
-            return new GroupPage(
-                page.ConvertAll(group =>
-                    new GroupSummary(
-                        group, members.TryGetValue(group.Id, out var one) ? one.Members.Count : null, shown.GetValueOrDefault(group.Id))),
-                found.Count)
+            var pageLags = await ReadPageLagsAsync(client, ids, lags, query.WithTimes, cancellation).ConfigureAwait(false);
+            var descriptions = (await described.ConfigureAwait(false)).Values;
+            var summaries = page.ConvertAll(group => new GroupSummary(
+                group, descriptions.GetValueOrDefault(group.Id)?.Members.Count, pageLags.GetValueOrDefault(group.Id)));
+            return new GroupPage(summaries, found.Count)
             {
-                All = named.ConvertAll(group => new GroupSummary(group, null, lags?.GetValueOrDefault(group.Id))),
+                All = candidates.ConvertAll(group => new GroupSummary(group, null, lags?.GetValueOrDefault(group.Id))),
                 Problem = coordinators.Problem,
             };
         }
     }
 
-    private static async Task<IReadOnlyDictionary<string, GroupLag>> WithTimesAsync(
-        MilenaClient client, IReadOnlyCollection<GroupLag> lags, bool withTimes, CancellationToken cancellation) =>
-        (withTimes ? await UnreadRecords.FindTimesAsync(client, lags, cancellation).ConfigureAwait(false) : lags).ToDictionary(lag => lag.Group);
+    private static bool MatchesFilter(string value, string? filter) =>
+        filter is null || value.Equals(filter, StringComparison.OrdinalIgnoreCase);
+
+    private static Comparison<GroupListing> ChooseComparison(GroupOrder order, IReadOnlyDictionary<string, GroupLag>? lags)
+    {
+        return order switch
+        {
+            GroupOrder.State => (left, right) => string.CompareOrdinal(left.State, right.State),
+            GroupOrder.Lag => (left, right) => Nullable.Compare(GetLag(left), GetLag(right)),
+            _ => (left, right) => string.CompareOrdinal(left.Id, right.Id),
+        };
+
+        long? GetLag(GroupListing group) => lags!.GetValueOrDefault(group.Id)?.KnownRecords;
+    }
+
+    /// <param name="knownLags">The lags that were read for sorting, without times; null if none were.</param>
+    private static async Task<IReadOnlyDictionary<string, GroupLag>> ReadPageLagsAsync(
+        MilenaClient client,
+        List<string> ids,
+        IReadOnlyDictionary<string, GroupLag>? knownLags,
+        bool withTimes,
+        CancellationToken cancellation)
+    {
+        if (knownLags is null)
+        {
+            return await client.LagOfGroupsAsync(ids, withTimes, cancellation).ConfigureAwait(false);
+        }
+
+        IReadOnlyCollection<GroupLag> lags = [.. ids.Where(knownLags.ContainsKey).Select(id => knownLags[id])];
+        if (withTimes)
+        {
+            lags = await UnreadRecords.FindTimesAsync(client, lags, cancellation).ConfigureAwait(false);
+        }
+
+        return lags.ToDictionary(lag => lag.Group);
+    }
 }

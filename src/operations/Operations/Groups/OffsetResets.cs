@@ -16,9 +16,11 @@ public static class OffsetResets
         public async Task<ResetPlan> PlanResetAsync(
             string group, ResetTarget target, IReadOnlyCollection<ResetScope>? scopes = null, CancellationToken cancellation = default)
         {
-            var committed = (await client.Admin.OffsetsOfGroupsAsync([group], cancellation).ConfigureAwait(false)).GetValueOrDefault(group)
-                // The offsets could not be read. Ask again with the call that throws the reason.
-                ?? await client.Admin.ListGroupOffsetsAsync(group, cancellation).ConfigureAwait(false);
+            var offsetsByGroup = await client.Admin.OffsetsOfGroupsAsync([group], cancellation).ConfigureAwait(false);
+            var committed = offsetsByGroup.GetValueOrDefault(group);
+
+            // If the offsets could not be read, ask again with the call that throws the reason.
+            committed ??= await client.Admin.ListGroupOffsetsAsync(group, cancellation).ConfigureAwait(false);
             var partitions = scopes is null ? [.. committed.Keys] : await ResolveAsync(client, scopes, cancellation).ConfigureAwait(false);
             if (partitions.Count == 0)
             {
@@ -28,8 +30,8 @@ public static class OffsetResets
 
             var starts = PartitionOffsets.FindAsync(client, partitions, OffsetSpec.Earliest, cancellation);
             var ends = PartitionOffsets.FindAsync(client, partitions, OffsetSpec.Latest, cancellation);
-            var responses = target.Request is { } request ? PartitionOffsets.FindAsync(client, partitions, request, cancellation) : null;
-            await Task.WhenAll([starts, ends, .. responses is null ? [] : new[] { responses }]).ConfigureAwait(false);
+            var offsetsAtTime = target.Request is { } request ? PartitionOffsets.FindAsync(client, partitions, request, cancellation) : null;
+            await Task.WhenAll(starts, ends, offsetsAtTime ?? Task.CompletedTask).ConfigureAwait(false);
 
             var steps = new List<ResetStep>();
             foreach (var partition in partitions.OrderBy(partition => partition.Topic, StringComparer.Ordinal)
@@ -43,8 +45,8 @@ public static class OffsetResets
                 }
 
                 long? from = committed.TryGetValue(partition, out var offset) ? offset.Offset : null;
-                long? result = responses?.Result.TryGetValue(partition, out var found) == true ? found : null;
-                var to = target.From(from, start, end, result)
+                long? offsetAtTime = offsetsAtTime?.Result.TryGetValue(partition, out var found) == true ? found : null;
+                var to = target.From(from, start, end, offsetAtTime)
                     ?? throw new ClientException(
                         ErrorCode.InvalidRequest, $"The group '{group}' has committed no offset for {partition} that could be shifted.");
                 steps.Add(new ResetStep(partition, from, to, start, end));
@@ -56,10 +58,16 @@ public static class OffsetResets
 
         /// <summary>Commits the planned offsets, regardless of records written since the plan was made.</summary>
         /// <returns>An error for each partition that could not be changed. All fail if the group has members.</returns>
-        public Task<Results<TopicPartition>> ResetAsync(ResetPlan plan, CancellationToken cancellation = default) =>
-            plan.Type == GroupOffsets.Share
-                ? client.Admin.AlterShareOffsetsAsync(plan.Group, plan.Steps.ToDictionary(step => step.Partition, step => step.To), cancellation)
-                : client.Admin.AlterGroupOffsetsAsync(plan.Group, plan.Steps.ToDictionary(step => step.Partition, step => step.To), cancellation);
+        public Task<Results<TopicPartition>> ResetAsync(ResetPlan plan, CancellationToken cancellation = default)
+        {
+            var offsets = plan.Steps.ToDictionary(step => step.Partition, step => step.To);
+            if (plan.Type == GroupOffsets.Share)
+            {
+                return client.Admin.AlterShareOffsetsAsync(plan.Group, offsets, cancellation);
+            }
+
+            return client.Admin.AlterGroupOffsetsAsync(plan.Group, offsets, cancellation);
+        }
     }
 
     private static async Task<IReadOnlyCollection<TopicPartition>> ResolveAsync(
@@ -69,16 +77,16 @@ public static class OffsetResets
             .ConfigureAwait(false);
         topics.ThrowIfFailed();
         var partitions = new HashSet<TopicPartition>();
-        foreach (var (topic, some) in scopes)
+        foreach (var (topic, requested) in scopes)
         {
-            var all = topics[topic].Partitions.Select(partition => partition.Partition).ToHashSet();
-            if (some?.Where(partition => !all.Contains(partition)).ToList() is [var missing, ..])
+            var existing = topics[topic].Partitions.Select(partition => partition.Partition).ToHashSet();
+            if (requested?.Where(partition => !existing.Contains(partition)).ToList() is [var missing, ..])
             {
                 throw new ClientException(
-                    ErrorCode.UnknownTopicOrPartition, $"The topic '{topic}' has no partition {missing}: its last one is {all.Max()}.");
+                    ErrorCode.UnknownTopicOrPartition, $"The topic '{topic}' has no partition {missing}: its last one is {existing.Max()}.");
             }
 
-            partitions.UnionWith((some ?? all).Select(partition => new TopicPartition(topic, partition)));
+            partitions.UnionWith((requested ?? existing).Select(partition => new TopicPartition(topic, partition)));
         }
 
         return partitions;
@@ -88,8 +96,11 @@ public static class OffsetResets
     {
         var described = await client.Admin.DescribeGroupsAsync([group], cancellation: cancellation).ConfigureAwait(false);
         // The group need not exist: a reset creates it.
-        return described.Errors.TryGetValue(group, out var error) && error.Code == ErrorCode.GroupIdNotFound
-            ? (0, "")
-            : (described[group].Members.Count, described[group].Type);
+        if (described.Errors.TryGetValue(group, out var error) && error.Code == ErrorCode.GroupIdNotFound)
+        {
+            return (0, "");
+        }
+
+        return (described[group].Members.Count, described[group].Type);
     }
 }

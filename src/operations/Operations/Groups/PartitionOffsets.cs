@@ -18,13 +18,13 @@ public static class PartitionOffsets
         // Leave out partitions without a leader. The client would retry them until its timeout, and delay the responses for all others.
         var topics = await client.Admin.DescribeTopicsAsync(partitions.Select(partition => partition.Topic).Distinct(), cancellation: cancellation)
             .ConfigureAwait(false);
-        var led = topics.Values.Values
+        var partitionsWithLeader = topics.Values.Values
             .SelectMany(topic =>
                 topic.Partitions.Where(partition => partition.Leader is not null)
                     .Select(partition => new TopicPartition(topic.Name, partition.Partition)))
             .ToHashSet();
         var found = await client.Admin.ListOffsetsAsync(
-            partitions.Where(led.Contains).ToDictionary(partition => partition, _ => spec), cancellation: cancellation).ConfigureAwait(false);
+            partitions.Where(partitionsWithLeader.Contains).ToDictionary(partition => partition, _ => spec), cancellation: cancellation).ConfigureAwait(false);
         return found.Values.Where(pair => pair.Value.Offset is not null).ToDictionary(pair => pair.Key, pair => pair.Value.Offset!.Value);
     }
 }

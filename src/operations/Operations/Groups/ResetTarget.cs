@@ -63,12 +63,19 @@ public readonly record struct ResetTarget
             Kind.Current => committed ?? end,
             Kind.Offset => _number,
             Kind.Time => result ?? end,
-            // Compare before adding, so that a huge shift cannot overflow.
-            _ =>
-                committed is not { } from ? null
-                    : _number > 0 ? (from > end - _number ? end : from + _number)
-                    : (from < start - _number ? start : from + _number),
+            _ => committed is { } from ? ShiftOffset(from, start, end) : null,
         };
         return wanted is { } offset ? Math.Clamp(offset, start, end) : null;
+    }
+
+    private long ShiftOffset(long from, long start, long end)
+    {
+        // Compare before adding, so that a huge shift cannot overflow.
+        if (_number > 0)
+        {
+            return from > end - _number ? end : from + _number;
+        }
+
+        return from < start - _number ? start : from + _number;
     }
 }

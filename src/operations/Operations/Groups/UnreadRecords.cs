@@ -36,51 +36,45 @@ internal static class UnreadRecords
     public static async Task<IReadOnlyList<GroupLag>> FindTimesAsync(
         MilenaClient client, IReadOnlyCollection<GroupLag> lags, CancellationToken cancellation)
     {
+        var maxPartitions = lags.Count > 1 ? MaxPartitionsOfEach : MaxPartitions;
         var places = lags
             .SelectMany(lag =>
                 lag.Partitions.Where(partition => partition.Records > 0)
                     .OrderByDescending(partition => partition.Records)
-                    .Take(lags.Count > 1 ? MaxPartitionsOfEach : MaxPartitions))
+                    .Take(maxPartitions))
             .Select(partition => new Place(partition.Partition, partition.Committed, partition.End!.Value));
         // A consumer has one position per partition, so different offsets in the same partition need separate consumers.
         var readers = places.DistinctBy(place => (place.Partition, place.Offset)).GroupBy(place => place.Partition)
-            .SelectMany(some => some.Select((place, reader) => (place, reader)))
+            .SelectMany(partitionPlaces => partitionPlaces.Select((place, reader) => (place, reader)))
             .GroupBy(entry => entry.reader, entry => entry.place);
         var times = new ConcurrentDictionary<(TopicPartition, long), DateTimeOffset>();
         await Parallel.ForEachAsync(
             readers,
             new ParallelOptions { MaxDegreeOfParallelism = MaxReaders, CancellationToken = cancellation },
-            async (some, stopping) =>
-                await ReadAsync(client, some.ToDictionary(place => place.Partition), times, stopping).ConfigureAwait(false)).ConfigureAwait(false);
-        return
-        [
-            .. lags.Select(lag => new GroupLag(
-                lag.Group,
-                [
-                    .. lag.Partitions.Select(partition =>
-                        times.TryGetValue((partition.Partition, partition.Committed), out var time)
-                            ? partition with { UnreadSince = time }
-                            : partition)
-                ])),
-        ];
+            async (readerPlaces, stopping) =>
+                await ReadAsync(client, readerPlaces.ToDictionary(place => place.Partition), times, stopping).ConfigureAwait(false)).ConfigureAwait(false);
+        return [.. lags.Select(lag => new GroupLag(lag.Group, [.. lag.Partitions.Select(AddTime)]))];
+
+        PartitionLag AddTime(PartitionLag lag) =>
+            times.TryGetValue((lag.Partition, lag.Committed), out var time) ? lag with { UnreadSince = time } : lag;
     }
 
     private static async Task ReadAsync(
         MilenaClient client,
-        Dictionary<TopicPartition, Place> open,
+        Dictionary<TopicPartition, Place> pending,
         ConcurrentDictionary<(TopicPartition, long), DateTimeOffset> times,
         CancellationToken cancellation)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         timeout.CancelAfter(Timeout);
         await using var consumer = client.CreateConsumer(options: Small, keys: Nothing.Instance, values: Nothing.Instance);
-        consumer.Assign(open.ToDictionary(pair => pair.Key, pair => pair.Value.Offset));
+        consumer.Assign(pending.ToDictionary(pair => pair.Key, pair => pair.Value.Offset));
         try
         {
-            while (open.Count > 0)
+            while (pending.Count > 0)
             {
-                var (partition, time) = await NextAsync(consumer, open, timeout).ConfigureAwait(false);
-                if (open.Remove(partition, out var place))
+                var (partition, time) = await NextAsync(consumer, pending, timeout).ConfigureAwait(false);
+                if (pending.Remove(partition, out var place))
                 {
                     consumer.Unassign(partition);
                     // Records without a timestamp show a time before 1970.
@@ -93,7 +87,7 @@ internal static class UnreadRecords
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            // The times of the partitions that are still open stay unknown.
+            // The times of the pending partitions stay unknown.
         }
         catch (ClientException)
         {
@@ -102,14 +96,20 @@ internal static class UnreadRecords
     }
 
     private static async Task<(TopicPartition Partition, DateTimeOffset? Time)> NextAsync(
-        Consumer<bool, bool> consumer, Dictionary<TopicPartition, Place> open, CancellationTokenSource timeout)
+        Consumer<bool, bool> consumer, Dictionary<TopicPartition, Place> pending, CancellationTokenSource timeout)
     {
         try
         {
             var next = consumer.NextAsync(timeout.Token).AsTask();
-            while (!next.IsCompleted && await Task.WhenAny(next, Task.Delay(CheckForEnd, CancellationToken.None)).ConfigureAwait(false) != next)
+            while (!next.IsCompleted)
             {
-                if (open.Values.All(place => consumer.Position(place.Partition) >= place.End))
+                var completed = await Task.WhenAny(next, Task.Delay(CheckForEnd, CancellationToken.None)).ConfigureAwait(false);
+                if (completed == next)
+                {
+                    break;
+                }
+
+                if (pending.Values.All(place => consumer.Position(place.Partition) >= place.End))
                 {
                     await timeout.CancelAsync().ConfigureAwait(false);
                 }

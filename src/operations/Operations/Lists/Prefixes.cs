@@ -12,9 +12,15 @@ public static class Prefixes
     public static string? Of(string name, string? within = null)
     {
         var start = Has(name, within) ? within?.Length ?? 0 : 0;
-        var word = name.AsSpan(start).IndexOfAnyExcept(Separators);
-        var length = word < 0 ? -1 : name.AsSpan(start + word).IndexOfAny(Separators);
-        return length < 0 ? null : name[..(start + word + length + 1)];
+        var leadingSeparators = name.AsSpan(start).IndexOfAnyExcept(Separators);
+        if (leadingSeparators < 0)
+        {
+            return null;
+        }
+
+        var wordStart = start + leadingSeparators;
+        var wordLength = name.AsSpan(wordStart).IndexOfAny(Separators);
+        return wordLength < 0 ? null : name[..(wordStart + wordLength + 1)];
     }
 
     /// <param name="prefix">Null for any.</param>
@@ -23,11 +29,15 @@ public static class Prefixes
     /// <summary>The longest prefix that all names share, and at least <paramref name="within"/>. It tells none of them apart.</summary>
     public static string? Shared(IReadOnlyCollection<string> names, string? within)
     {
-        while (names.Select(name => Of(name, within)).Distinct().ToList() is [{ } longer] && longer.Length > (within?.Length ?? 0))
+        while (true)
         {
+            var nextPrefixes = names.Select(name => Of(name, within)).Distinct().ToList();
+            if (nextPrefixes is not [{ } longer] || longer.Length <= (within?.Length ?? 0))
+            {
+                return within;
+            }
+
             within = longer;
         }
-
-        return within;
     }
 }

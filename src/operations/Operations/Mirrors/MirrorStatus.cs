@@ -34,49 +34,81 @@ public sealed record MirrorTopicStatus(
     private static readonly TimeSpan InStep = TimeSpan.FromSeconds(5);
 
     /// <summary>How far a partition is behind; null if that is not known.</summary>
-    public static long? RecordsBehindOf(MirrorPartition partition) =>
-        partition is { Error: null, SourceEndOffset: { } end } && partition.HeardAgo < Stale ? Math.Max(0, end - partition.EndOffset) : null;
+    public static long? RecordsBehindOf(MirrorPartition partition)
+    {
+        if (partition is { Error: null, SourceEndOffset: { } end } && partition.HeardAgo < Stale)
+        {
+            return Math.Max(0, end - partition.EndOffset);
+        }
+
+        return null;
+    }
 
     /// <param name="warning">What a copier has found wrong with the topic.</param>
     internal static MirrorTopicStatus Of(MirrorTopic topic, string? warning)
     {
         var status = topic switch
         {
-            { State: MirrorState.Switched } => Plain(MirrorHealth.Switched, topic.Note),
-            { State: MirrorState.Sealing } => Plain(MirrorHealth.Switching, topic.Note),
-            { IsPaused: true } => Plain(MirrorHealth.Paused, topic.Note),
-            { State: MirrorState.Returning or MirrorState.HandingBack } => Plain(MirrorHealth.Returning, topic.Note),
-            _ when topic.Partitions.FirstOrDefault(partition => partition.Error is not null) is { } failing =>
-                Plain(MirrorHealth.Failing, $"Partition {failing.Partition}: {failing.Error}"),
-            _ when topic.Partitions.Count < topic.PartitionCount => Plain(
-                MirrorHealth.Unknown, $"No leader reports on {topic.PartitionCount - topic.Partitions.Count} of {topic.PartitionCount} partitions."),
-            _ when topic.Partitions.FirstOrDefault(partition => RecordsBehindOf(partition) is null) is { } silent => Plain(
-                MirrorHealth.Unknown,
-                $"The source has not responded for partition {silent.Partition} "
-                    + (silent.HeardAgo is { } ago ? $"for {ago.TotalSeconds:0} s." : "yet.")),
-            _ => Measured(),
+            { State: MirrorState.Switched } => CreateWithoutLag(topic, MirrorHealth.Switched, topic.Note),
+            { State: MirrorState.Sealing } => CreateWithoutLag(topic, MirrorHealth.Switching, topic.Note),
+            { IsPaused: true } => CreateWithoutLag(topic, MirrorHealth.Paused, topic.Note),
+            { State: MirrorState.Returning or MirrorState.HandingBack } => CreateWithoutLag(topic, MirrorHealth.Returning, topic.Note),
+            _ => AssessPartitions(topic),
         };
-        return warning is null
-            ? status
-            : status with { Health = MirrorHealth.Failing, RecordsBehind = null, TimeBehind = null, Problem = warning };
-
-        MirrorTopicStatus Plain(MirrorHealth health, string? problem) => new(topic.Name, topic.State, health, null, null, problem, topic);
-
-        MirrorTopicStatus Measured()
+        if (warning is null)
         {
-            var times = topic.Partitions.Select(partition => RecordsBehindOf(partition) == 0 ? TimeSpan.Zero : partition.CaughtUpAgo).ToList();
-            var time = times.Contains(null) ? null : times.Max();
-            var health = topic.State == MirrorState.CatchingUp ? MirrorHealth.Switching
-                : time <= InStep ? MirrorHealth.InStep
-                : MirrorHealth.Behind;
-            var notice = topic.Partitions.Where(partition => partition.Notice is not null)
-                .Select(partition => $"Partition {partition.Partition}: {partition.Notice}").FirstOrDefault();
-            return Plain(health, topic.Note ?? notice) with { RecordsBehind = topic.Partitions.Sum(RecordsBehindOf), TimeBehind = time };
+            return status;
         }
+
+        return status with { Health = MirrorHealth.Failing, RecordsBehind = null, TimeBehind = null, Problem = warning };
     }
+
+    private static MirrorTopicStatus AssessPartitions(MirrorTopic topic)
+    {
+        if (topic.Partitions.FirstOrDefault(partition => partition.Error is not null) is { } failing)
+        {
+            return CreateWithoutLag(topic, MirrorHealth.Failing, $"Partition {failing.Partition}: {failing.Error}");
+        }
+
+        if (topic.Partitions.Count < topic.PartitionCount)
+        {
+            var unreported = topic.PartitionCount - topic.Partitions.Count;
+            return CreateWithoutLag(
+                topic, MirrorHealth.Unknown, $"No leader reports on {unreported} of {topic.PartitionCount} partitions.");
+        }
+
+        if (topic.Partitions.FirstOrDefault(partition => RecordsBehindOf(partition) is null) is { } silent)
+        {
+            var duration = silent.HeardAgo is { } ago ? $"for {ago.TotalSeconds:0} s." : "yet.";
+            return CreateWithoutLag(
+                topic, MirrorHealth.Unknown, $"The source has not responded for partition {silent.Partition} {duration}");
+        }
+
+        return MeasureLag(topic);
+    }
+
+    private static MirrorTopicStatus MeasureLag(MirrorTopic topic)
+    {
+        var times = topic.Partitions.Select(partition => RecordsBehindOf(partition) == 0 ? TimeSpan.Zero : partition.CaughtUpAgo).ToList();
+        var timeBehind = times.Contains(null) ? null : times.Max();
+        var health = timeBehind <= InStep ? MirrorHealth.InStep : MirrorHealth.Behind;
+        if (topic.State == MirrorState.CatchingUp)
+        {
+            health = MirrorHealth.Switching;
+        }
+
+        var notice = topic.Partitions.Where(partition => partition.Notice is not null)
+            .Select(partition => $"Partition {partition.Partition}: {partition.Notice}")
+            .FirstOrDefault();
+        var recordsBehind = topic.Partitions.Sum(RecordsBehindOf);
+        return new(topic.Name, topic.State, health, recordsBehind, timeBehind, topic.Note ?? notice, topic);
+    }
+
+    private static MirrorTopicStatus CreateWithoutLag(MirrorTopic topic, MirrorHealth health, string? problem) =>
+        new(topic.Name, topic.State, health, RecordsBehind: null, TimeBehind: null, problem, topic);
 }
 
-/// <summary>The result on a mirror. What is not known, or no longer fresh, never counts as in step.</summary>
+/// <summary>The health of a mirror. An unknown or stale state never counts as in sync.</summary>
 /// <param name="Source">The addresses of its source.</param>
 /// <param name="Summary">The result and its reason, in sentences.</param>
 public sealed record MirrorStatus(
@@ -88,33 +120,22 @@ public sealed record MirrorStatus(
 
     public static MirrorStatus Of(MirrorDescription mirror)
     {
-        // The warnings of these two copiers mean that records do not arrive. Those about a source's topic end with its switch.
-        var switched = mirror.Topics.Where(topic => topic.State >= MirrorState.Switched).Select(topic => topic.Name).ToHashSet();
-        var warnings = mirror.Rounds
-            .SelectMany(round =>
-                round.Notes.Where(note => round.Kind == RoundKinds.Back || (round.Kind == RoundKinds.Topics && !switched.Contains(note.Subject))))
-            .Where(note => note.IsWarning).DistinctBy(note => note.Subject).ToDictionary(note => note.Subject, note => note.Text);
-        var topics = mirror.Topics.Select(topic => MirrorTopicStatus.Of(topic, warnings.Remove(topic.Name, out var text) ? text : null)).ToList();
-        var isOver = topics.Count > 0 && topics.TrueForAll(topic => topic.State == MirrorState.Switched);
-        var failed = mirror.Rounds.FirstOrDefault(round => round.Error is not null);
+        var warnings = CollectTopicWarnings(mirror);
+        var topics = new List<MirrorTopicStatus>();
+        foreach (var topic in mirror.Topics)
+        {
+            // The warnings that remain are reported on their own below.
+            warnings.Remove(topic.Name, out var topicWarning);
+            topics.Add(MirrorTopicStatus.Of(topic, topicWarning));
+        }
+
+        var isCutoverComplete = topics.Count > 0 && topics.TrueForAll(topic => topic.State == MirrorState.Switched);
         List<(MirrorHealth Health, string Text)> findings =
         [
             .. topics.Where(topic => topic.Health >= MirrorHealth.Unknown).Select(topic => (topic.Health, $"{topic.Name}: {topic.Problem}")),
             .. warnings.Select(warning => (MirrorHealth.Failing, $"{warning.Key}: {warning.Value}")),
-            mirror switch
-            {
-                { IsPaused: true } => (MirrorHealth.Paused, "Nothing is copied while the mirror is paused."),
-                _ when failed is not null && isOver =>
-                    (MirrorHealth.Switched, $"All topics are switched. The last round for {failed.Kind} has failed: {failed.Error}"),
-                _ when failed is not null => (MirrorHealth.Failing, $"The last round for {failed.Kind} has failed: {failed.Error}"),
-                { Rounds: [] } => (MirrorHealth.Unknown, "The node that copies topics and groups does not report."),
-                _ when mirror.Rounds.FirstOrDefault(round => !(round.Age < Stuck)) is { } late =>
-                    (MirrorHealth.Unknown, $"No round for {late.Kind} has ended {(late.Age is null ? "yet" : "for minutes")}."),
-                _ => (MirrorHealth.InStep, ""),
-            },
-            topics.Count == 0
-                ? (MirrorHealth.Unknown, "No topic of the source is mirrored.")
-                : (topics.Select(topic => topic.Health).Where(result => isOver || result != MirrorHealth.Switched).Max(), Count(topics)),
+            AssessRounds(mirror, isCutoverComplete),
+            SummarizeTopics(topics, isCutoverComplete),
         ];
         var (health, summary) = findings.Where(finding => finding.Text.Length > 0).MaxBy(finding => finding.Health);
         return new MirrorStatus(
@@ -125,19 +146,83 @@ public sealed record MirrorStatus(
     public static string WordsOf(MirrorHealth health) => health == MirrorHealth.InStep ? "in step" : health.ToString().ToLowerInvariant();
 
     /// <summary>A broker without a quorum may report on partitions that it no longer leads.</summary>
-    internal MirrorStatus WithoutQuorum() => this with
+    internal MirrorStatus WithoutQuorum()
     {
-        Health = Health == MirrorHealth.Failing ? Health : MirrorHealth.Unknown,
-        Summary = Health == MirrorHealth.Failing ? Summary : "The metadata quorum has no leader.",
-        Topics =
-        [
-            .. Topics.Select(topic =>
-                topic.Health == MirrorHealth.Failing ? topic : topic with { Health = MirrorHealth.Unknown, RecordsBehind = null, TimeBehind = null }),
-        ],
-    };
+        var status = this with { Topics = [.. Topics.Select(MarkUnknownUnlessFailing)] };
+        if (Health == MirrorHealth.Failing)
+        {
+            return status;
+        }
 
-    private static string Count(List<MirrorTopicStatus> topics) => "Topics: " + string.Join(
-        ", ", topics.CountBy(topic => topic.Health).OrderBy(pair => pair.Key).Select(pair => $"{pair.Value} {WordsOf(pair.Key)}")) + ".";
+        return status with { Health = MirrorHealth.Unknown, Summary = "The metadata quorum has no leader." };
+    }
+
+    private static MirrorTopicStatus MarkUnknownUnlessFailing(MirrorTopicStatus topic)
+    {
+        if (topic.Health == MirrorHealth.Failing)
+        {
+            return topic;
+        }
+
+        return topic with { Health = MirrorHealth.Unknown, RecordsBehind = null, TimeBehind = null };
+    }
+
+    private static Dictionary<string, string> CollectTopicWarnings(MirrorDescription mirror)
+    {
+        var switched = mirror.Topics.Where(topic => topic.State >= MirrorState.Switched).Select(topic => topic.Name).ToHashSet();
+        return mirror.Rounds
+            .SelectMany(round => round.Notes.Where(note => note.IsWarning && IsAboutMissingRecords(round, note.Subject)))
+            .DistinctBy(note => note.Subject)
+            .ToDictionary(note => note.Subject, note => note.Text);
+
+        // Warnings about a source's topic no longer count after its cutover.
+        bool IsAboutMissingRecords(MirrorRound round, string topic) =>
+            round.Kind == RoundKinds.Back || (round.Kind == RoundKinds.Topics && !switched.Contains(topic));
+    }
+
+    private static (MirrorHealth Health, string Text) AssessRounds(MirrorDescription mirror, bool isCutoverComplete)
+    {
+        if (mirror.IsPaused)
+        {
+            return (MirrorHealth.Paused, "Nothing is copied while the mirror is paused.");
+        }
+
+        if (mirror.Rounds.FirstOrDefault(round => round.Error is not null) is { } failed)
+        {
+            var failure = $"The last round for {failed.Kind} has failed: {failed.Error}";
+            if (isCutoverComplete)
+            {
+                return (MirrorHealth.Switched, $"All topics are switched. {failure}");
+            }
+
+            return (MirrorHealth.Failing, failure);
+        }
+
+        if (mirror.Rounds is [])
+        {
+            return (MirrorHealth.Unknown, "The node that copies topics and groups does not report.");
+        }
+
+        if (mirror.Rounds.FirstOrDefault(round => round.Age is null || round.Age >= Stuck) is { } late)
+        {
+            var duration = late.Age is null ? "yet" : "for minutes";
+            return (MirrorHealth.Unknown, $"No round for {late.Kind} has ended {duration}.");
+        }
+
+        return (MirrorHealth.InStep, "");
+    }
+
+    private static (MirrorHealth Health, string Text) SummarizeTopics(List<MirrorTopicStatus> topics, bool isCutoverComplete)
+    {
+        if (topics.Count == 0)
+        {
+            return (MirrorHealth.Unknown, "No topic of the source is mirrored.");
+        }
+
+        var worst = topics.Select(topic => topic.Health).Where(health => isCutoverComplete || health != MirrorHealth.Switched).Max();
+        var counts = topics.CountBy(topic => topic.Health).OrderBy(pair => pair.Key).Select(pair => $"{pair.Value} {WordsOf(pair.Key)}");
+        return (worst, $"Topics: {string.Join(", ", counts)}.");
+    }
 }
 
 public static class MirrorStatuses
@@ -149,9 +234,12 @@ public static class MirrorStatuses
         public async Task<IReadOnlyList<MirrorStatus>> MirrorStatusAsync(string? name = null, CancellationToken cancellation = default)
         {
             var mirrors = (await admin.DescribeMirrorsAsync(name, cancellation)).Select(MirrorStatus.Of).ToList();
-            return mirrors.Count > 0 && await new HealthReader(admin).LacksQuorumAsync(cancellation)
-                ? mirrors.ConvertAll(mirror => mirror.WithoutQuorum())
-                : mirrors;
+            if (mirrors.Count > 0 && await new HealthReader(admin).LacksQuorumAsync(cancellation))
+            {
+                return mirrors.ConvertAll(mirror => mirror.WithoutQuorum());
+            }
+
+            return mirrors;
         }
     }
 }

@@ -12,11 +12,11 @@ public static class MirrorSurvey
     public static async Task<Listing<MirrorStatus>> SurveyMirrorsAsync(
         this AdminClient admin, TimeSpan timeout, CancellationToken cancellation = default)
     {
-        using var within = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        within.CancelAfter(timeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(timeout);
         try
         {
-            return new(await admin.MirrorStatusAsync(null, within.Token).ConfigureAwait(false));
+            return new(await admin.MirrorStatusAsync(null, deadline.Token).ConfigureAwait(false));
         }
         catch (ClientException e) when (e.Code is ErrorCode.UnsupportedVersion or ErrorCode.ClusterAuthorizationFailed)
         {
@@ -36,14 +36,26 @@ public static class MirrorSurvey
     public static bool IsWritable(this MirrorTopicStatus topic) => topic.State is MirrorState.Switched or MirrorState.Returning;
 
     /// <summary>The time since the topic last had all records of its source, also while the source is away; null if it is not known.</summary>
-    public static TimeSpan? SinceInStep(this MirrorTopicStatus topic) => topic.TimeBehind
-        ?? (topic.IsFromSource()
-            && topic.Description.Partitions.Count(partition => partition.CaughtUpAgo is not null) == topic.Description.PartitionCount
-            ? topic.Description.Partitions.Max(partition => partition.CaughtUpAgo)
-            : null);
+    public static TimeSpan? SinceInStep(this MirrorTopicStatus topic)
+    {
+        if (topic.TimeBehind is not null || !topic.IsFromSource())
+        {
+            return topic.TimeBehind;
+        }
+
+        var partitions = topic.Description.Partitions;
+        var haveAllCaughtUp = partitions.Count(partition => partition.CaughtUpAgo is not null) == topic.Description.PartitionCount;
+        return haveAllCaughtUp ? partitions.Max(partition => partition.CaughtUpAgo) : null;
+    }
 
     /// <summary>The partitions that should get records from the source, and get none because of an error.</summary>
-    public static IReadOnlyList<MirrorPartition> Stopped(this MirrorTopicStatus topic) => topic.IsFromSource() && !topic.Description.IsPaused
-        ? [.. topic.Description.Partitions.Where(partition => partition.Error is not null)]
-        : [];
+    public static IReadOnlyList<MirrorPartition> Stopped(this MirrorTopicStatus topic)
+    {
+        if (!topic.IsFromSource() || topic.Description.IsPaused)
+        {
+            return [];
+        }
+
+        return [.. topic.Description.Partitions.Where(partition => partition.Error is not null)];
+    }
 }

@@ -13,45 +13,49 @@ public static class ReassignmentPlan
     public static IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>> Make(
         IReadOnlyDictionary<TopicPartition, IReadOnlyList<int>> partitions, IReadOnlyDictionary<int, string?> brokers, int? replicas = null)
     {
-        int Wanted(IReadOnlyList<int> now) => replicas ?? now.Count;
-        var max = partitions.Values.Select(Wanted).DefaultIfEmpty().Max();
-        if ((max > brokers.Count || replicas < 1))
+        int GetReplicationFactor(IReadOnlyList<int> current) => replicas ?? current.Count;
+        var max = partitions.Values.Select(GetReplicationFactor).DefaultIfEmpty().Max();
+        if (max > brokers.Count || replicas < 1)
         {
             throw new ArgumentException($"{brokers.Count} brokers cannot hold {max} replicas of each partition.", nameof(brokers));
         }
 
         // No broker keeps more than its share, so that new brokers get theirs.
-        var share = brokers.Count == 0 ? 0 : (partitions.Values.Sum(Wanted) + brokers.Count - 1) / brokers.Count;
-        var holds = brokers.Keys.ToDictionary(broker => broker, _ => 0);
-        var leads = brokers.Keys.ToDictionary(broker => broker, _ => 0);
+        var share = brokers.Count == 0 ? 0 : (partitions.Values.Sum(GetReplicationFactor) + brokers.Count - 1) / brokers.Count;
+        var replicaCounts = brokers.Keys.ToDictionary(broker => broker, _ => 0);
+        var leaderCounts = brokers.Keys.ToDictionary(broker => broker, _ => 0);
         var kept = new Dictionary<TopicPartition, List<int>>();
-        foreach (var (partition, now) in InOrder(partitions))
+        foreach (var (partition, current) in InOrder(partitions))
         {
-            kept[partition] = [.. now.Where(broker => holds.TryGetValue(broker, out var held) && held < share).Take(Wanted(now))];
-            kept[partition].ForEach(broker => holds[broker]++);
+            kept[partition] = [.. current.Where(broker => replicaCounts.TryGetValue(broker, out var count) && count < share).Take(GetReplicationFactor(current))];
+            kept[partition].ForEach(broker => replicaCounts[broker]++);
         }
 
         var plan = new Dictionary<TopicPartition, IReadOnlyList<int>>();
-        foreach (var (partition, now) in InOrder(partitions))
+        foreach (var (partition, current) in InOrder(partitions))
         {
             var chosen = kept[partition];
-            while (chosen.Count < Wanted(now))
+            while (chosen.Count < GetReplicationFactor(current))
             {
                 var racks = chosen.Select(broker => brokers[broker]).ToHashSet();
                 var next = brokers.Keys.Except(chosen)
                     .OrderBy(broker => brokers[broker] is { } rack && racks.Contains(rack))
-                    .ThenBy(broker => holds[broker])
+                    .ThenBy(broker => replicaCounts[broker])
                     .ThenBy(broker => broker)
                     .First();
-                holds[next]++;
+                replicaCounts[next]++;
                 chosen.Add(next);
             }
 
             // The first replica is the preferred leader. Keep the current one if possible, unless another broker leads far fewer partitions.
-            var leader = chosen.MinBy(broker => (leads[broker] - (broker == now[0] ? 1 : 0), chosen.IndexOf(broker)));
-            leads[leader]++;
+            var leader = chosen.MinBy(broker =>
+            {
+                var currentLeaderBonus = broker == current[0] ? 1 : 0;
+                return (leaderCounts[broker] - currentLeaderBonus, chosen.IndexOf(broker));
+            });
+            leaderCounts[leader]++;
             int[] ordered = [leader, .. chosen.Where(broker => broker != leader)];
-            if (!ordered.SequenceEqual(now))
+            if (!ordered.SequenceEqual(current))
             {
                 plan[partition] = ordered;
             }

@@ -60,10 +60,9 @@ internal static class CborReader
             case CborReaderState.StartMap when cbor.CurrentDepth < PackedReader.MaxDepth:
                 cbor.ReadStartMap();
                 json.WriteStartObject();
-                while (cbor.PeekState() is var key and not CborReaderState.EndMap)
+                while (cbor.PeekState() != CborReaderState.EndMap)
                 {
-                    var isText = key is CborReaderState.TextString or CborReaderState.StartIndefiniteLengthTextString;
-                    json.WritePropertyName(isText ? cbor.ReadTextString() : Integer(cbor, key));
+                    json.WritePropertyName(ReadMapKey(cbor));
                     Copy(cbor, json);
                 }
 
@@ -91,10 +90,21 @@ internal static class CborReader
         }
     }
 
-    private static string Integer(Reader cbor, CborReaderState state) => (state switch
+    private static string ReadMapKey(Reader cbor)
     {
-        CborReaderState.UnsignedInteger => cbor.ReadUInt64(),
-        CborReaderState.NegativeInteger => -1 - (Int128)cbor.ReadCborNegativeIntegerRepresentation(),
-        _ => throw new CborContentException($"JSON has no place for {state} here."),
-    }).ToString(CultureInfo.InvariantCulture);
+        var state = cbor.PeekState();
+        var isText = state is CborReaderState.TextString or CborReaderState.StartIndefiniteLengthTextString;
+        return isText ? cbor.ReadTextString() : Integer(cbor, state);
+    }
+
+    private static string Integer(Reader cbor, CborReaderState state)
+    {
+        Int128 number = state switch
+        {
+            CborReaderState.UnsignedInteger => cbor.ReadUInt64(),
+            CborReaderState.NegativeInteger => -1 - (Int128)cbor.ReadCborNegativeIntegerRepresentation(),
+            _ => throw new CborContentException($"JSON has no place for {state} here."),
+        };
+        return number.ToString(CultureInfo.InvariantCulture);
+    }
 }

@@ -28,26 +28,39 @@ internal readonly record struct ExactNumber(BigInteger Unscaled, int Scale = 0)
             return null;
         }
 
-        if (text.IndexOfAny('e', 'E') is >= 0 and var e)
+        var exponentAt = text.IndexOfAny('e', 'E');
+        if (exponentAt >= 0)
         {
-            if (!int.TryParse(text[(e + 1)..], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out exponent))
+            if (!int.TryParse(text[(exponentAt + 1)..], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out exponent))
             {
                 return null;
             }
 
-            text = text[..e];
+            text = text[..exponentAt];
         }
 
         var point = text.IndexOf('.');
         var places = point < 0 ? [] : text[(point + 1)..];
-        return !places.ContainsAnyExceptInRange('0', '9') && BigInteger.TryParse(
-            point < 0 ? text : string.Concat(text[..point], places), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled)
-            ? Of(unscaled, (long)places.Length - exponent)
-            : null;
+        if (places.ContainsAnyExceptInRange('0', '9'))
+        {
+            return null;
+        }
+
+        var digits = point < 0 ? text : string.Concat(text[..point], places);
+        if (!BigInteger.TryParse(digits, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled))
+        {
+            return null;
+        }
+
+        return Of(unscaled, (long)places.Length - exponent);
     }
 
     /// <returns>The sign of the order.</returns>
-    public int Compare(ExactNumber other) => At(Math.Max(Scale, other.Scale)).CompareTo(other.At(Math.Max(Scale, other.Scale)));
+    public int Compare(ExactNumber other)
+    {
+        var scale = Math.Max(Scale, other.Scale);
+        return At(scale).CompareTo(other.At(scale));
+    }
 
     /// <param name="sign">One of <c>+ - * / %</c>.</param>
     /// <returns>Null for a division by zero, and for a result that is too long.</returns>
@@ -67,18 +80,20 @@ internal readonly record struct ExactNumber(BigInteger Unscaled, int Scale = 0)
 
     public ExactNumber Abs() => this with { Unscaled = BigInteger.Abs(Unscaled) };
 
-    public ExactNumber Floor() => Whole((rest, _) => Math.Min(rest.Sign, 0));
+    public ExactNumber Floor() => Whole((fraction, _) => Math.Min(fraction.Sign, 0));
 
-    public ExactNumber Ceiling() => Whole((rest, _) => Math.Max(rest.Sign, 0));
+    public ExactNumber Ceiling() => Whole((fraction, _) => Math.Max(fraction.Sign, 0));
 
     /// <summary>Halves are rounded away from zero, as in SQL.</summary>
-    public ExactNumber Round() => Whole((rest, integer) => 2 * BigInteger.Abs(rest) >= integer ? rest.Sign : 0);
+    public ExactNumber Round() => Whole((fraction, unit) => 2 * BigInteger.Abs(fraction) >= unit ? fraction.Sign : 0);
 
     public override string ToString()
     {
         var scale = Math.Max(0, Scale);
         var digits = BigInteger.Abs(At(scale)).ToString(CultureInfo.InvariantCulture).PadLeft(scale + 1, '0');
-        return $"{(Unscaled.Sign < 0 ? "-" : "")}{digits[..^scale]}{(scale > 0 ? "." : "")}{digits[^scale..]}";
+        var sign = Unscaled.Sign < 0 ? "-" : "";
+        var point = scale > 0 ? "." : "";
+        return $"{sign}{digits[..^scale]}{point}{digits[^scale..]}";
     }
 
     private static ExactNumber? Divide(BigInteger dividend, BigInteger divisor, int scale)
@@ -99,8 +114,8 @@ internal readonly record struct ExactNumber(BigInteger Unscaled, int Scale = 0)
     private ExactNumber Whole(Func<BigInteger, BigInteger, int> step)
     {
         var scale = Math.Max(0, Scale);
-        var one = BigInteger.Pow(10, scale);
-        var (whole, rest) = BigInteger.DivRem(At(scale), one);
-        return new ExactNumber(whole + step(rest, one));
+        var unit = BigInteger.Pow(10, scale);
+        var (whole, fraction) = BigInteger.DivRem(At(scale), unit);
+        return new ExactNumber(whole + step(fraction, unit));
     }
 }

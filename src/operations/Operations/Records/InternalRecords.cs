@@ -32,12 +32,22 @@ internal static class InternalRecords
 
         var type = BinaryPrimitives.ReadInt16BigEndian(key);
         var body = key[2..].ToArray();
-        var (version, data) = value is { Length: >= 2 } ? (BinaryPrimitives.ReadInt16BigEndian(value), value.AsMemory(2)) : ((short)-1, default);
+        short version = -1;
+        ReadOnlyMemory<byte> data = default;
+        if (value is { Length: >= 2 })
+        {
+            version = BinaryPrimitives.ReadInt16BigEndian(value);
+            data = value.AsMemory(2);
+        }
+
         if (topic == Transactions)
         {
-            return type == TransactionLogKey.ApiKey && TransactionLogKey.TryRead(body, 0, out var id)
-                ? OfTransaction(id.TransactionalId, version, data)
-                : null;
+            if (type != TransactionLogKey.ApiKey || !TransactionLogKey.TryRead(body, 0, out var id))
+            {
+                return null;
+            }
+
+            return OfTransaction(id.TransactionalId, version, data);
         }
 
         return type switch
@@ -57,13 +67,21 @@ internal static class InternalRecords
         {
             using var keyJson = JsonDocument.Parse(key);
             using var valueJson = value is null ? null : JsonDocument.Parse(value);
-            return topic == "_schemas" && keyJson.RootElement.ValueKind == JsonValueKind.Object
-                ? OfRegistry(keyJson.RootElement, valueJson?.RootElement)
-                : topic.EndsWith("connect-offsets", StringComparison.Ordinal)
-                    && keyJson.RootElement is { ValueKind: JsonValueKind.Array } parts
-                    && parts.GetArrayLength() == 2
-                    ? $"{parts[0]} has {(value is null ? "forgotten its place in" : $"read up to {value} of")} {parts[1].GetRawText()}"
-                    : null;
+            var root = keyJson.RootElement;
+            if (topic == "_schemas" && root.ValueKind == JsonValueKind.Object)
+            {
+                return OfRegistry(root, valueJson?.RootElement);
+            }
+
+            // The key of a source offset is [connector, source partition].
+            var isPair = root.ValueKind == JsonValueKind.Array && root.GetArrayLength() == 2;
+            if (isPair && topic.EndsWith("connect-offsets", StringComparison.Ordinal))
+            {
+                var progress = value is null ? "forgotten its place in" : $"read up to {value} of";
+                return $"{root[0]} has {progress} {root[1].GetRawText()}";
+            }
+
+            return null;
         }
         catch (JsonException)
         {
@@ -84,7 +102,8 @@ internal static class InternalRecords
         var dash = key.IndexOf('-');
         var name = key[(dash + 1)..];
         var state = value is null ? null : StateOf(value);
-        return (dash < 0 ? key : key[..dash]) switch
+        var keyType = dash < 0 ? key : key[..dash];
+        return keyType switch
         {
             "connector" => value is null ? $"connector {name} is deleted" : $"settings of connector {name}",
             "task" => value is null ? $"task {name} is deleted" : $"settings of task {name}",
@@ -100,9 +119,7 @@ internal static class InternalRecords
         try
         {
             using var json = JsonDocument.Parse(value);
-            return json.RootElement.ValueKind == JsonValueKind.Object && json.RootElement.TryGetProperty("state", out var state)
-                ? state.ToString()
-                : null;
+            return FindProperty(json.RootElement, "state")?.ToString();
         }
         catch (JsonException)
         {
@@ -113,21 +130,42 @@ internal static class InternalRecords
     private static string? OfRegistry(JsonElement key, JsonElement? value)
     {
         var subject = key.TryGetProperty("subject", out var named) && named.ValueKind == JsonValueKind.String ? named.GetString() : null;
-        return (key.TryGetProperty("keytype", out var type) ? type.ToString() : "") switch
+        var scope = subject ?? "all subjects";
+        return FindProperty(key, "keytype")?.ToString() switch
         {
-            "SCHEMA" when key.TryGetProperty("version", out var version) => value is { ValueKind: JsonValueKind.Object } schema
-                ? $"{subject} version {version}{(schema.TryGetProperty("id", out var id) ? $" is schema {id}" : "")}"
-                    + $"{(schema.TryGetProperty("deleted", out var gone) && gone.ValueKind == JsonValueKind.True ? ", deleted" : "")}"
-                : $"{subject} version {version} is deleted for good",
-            "CONFIG" => value is { ValueKind: JsonValueKind.Object } config && config.TryGetProperty("compatibilityLevel", out var level)
-                ? $"{subject ?? "all subjects"}: compatibility {level}"
-                : $"{subject ?? "all subjects"}: compatibility as by default",
-            "MODE" => $"{subject ?? "all subjects"}: mode {(value is { ValueKind: JsonValueKind.Object } mode && mode.TryGetProperty("mode", out var set) ? set.ToString() : "as by default")}",
+            "SCHEMA" when key.TryGetProperty("version", out var version) => ExplainSchemaVersion(subject, version, value),
+            "CONFIG" => $"{scope}: compatibility {DescribeSetting(value, "compatibilityLevel")}",
+            "MODE" => $"{scope}: mode {DescribeSetting(value, "mode")}",
             "DELETE_SUBJECT" => $"{subject} is deleted",
             "CLEAR_SUBJECT" => $"{subject} is deleted for good",
             "NOOP" => "nothing: the registry looks whether it can write",
             _ => null,
         };
+    }
+
+    private static string ExplainSchemaVersion(string? subject, JsonElement version, JsonElement? value)
+    {
+        if (value is not { ValueKind: JsonValueKind.Object } schema)
+        {
+            return $"{subject} version {version} is deleted for good";
+        }
+
+        var idText = schema.TryGetProperty("id", out var id) ? $" is schema {id}" : "";
+        var deletedText = FindProperty(schema, "deleted") is { ValueKind: JsonValueKind.True } ? ", deleted" : "";
+        return $"{subject} version {version}{idText}{deletedText}";
+    }
+
+    private static string DescribeSetting(JsonElement? value, string name) =>
+        FindProperty(value, name)?.ToString() ?? "as by default";
+
+    private static JsonElement? FindProperty(JsonElement? element, string name)
+    {
+        if (element is { ValueKind: JsonValueKind.Object } parent && parent.TryGetProperty(name, out var property))
+        {
+            return property;
+        }
+
+        return null;
     }
 
     private static (string, string, string?) OfOffset(OffsetCommitKey key, short version, ReadOnlyMemory<byte> data)
@@ -138,42 +176,50 @@ internal static class InternalRecords
             json.WriteString("topic", key.Topic);
             json.WriteNumber("partition", key.Partition);
         });
-        return version >= 0 && OffsetCommitValue.TryRead(data, version, out var value)
-            ? ($"group {key.Group} has read {key.Topic}-{key.Partition} up to offset {value.Offset}", keyJson, Json(json =>
-            {
-                json.WriteNumber("offset", value.Offset);
-                json.WriteNumber("leaderEpoch", value.LeaderEpoch);
-                json.WriteString("metadata", value.Metadata);
-                json.WriteString("committed", Moment(value.CommitTimestamp));
-            }))
-            : ($"group {key.Group} has no offset of {key.Topic}-{key.Partition} any more", keyJson, null);
+        if (version < 0 || !OffsetCommitValue.TryRead(data, version, out var value))
+        {
+            return ($"group {key.Group} has no offset of {key.Topic}-{key.Partition} any more", keyJson, null);
+        }
+
+        var valueJson = Json(json =>
+        {
+            json.WriteNumber("offset", value.Offset);
+            json.WriteNumber("leaderEpoch", value.LeaderEpoch);
+            json.WriteString("metadata", value.Metadata);
+            json.WriteString("committed", Moment(value.CommitTimestamp));
+        });
+        return ($"group {key.Group} has read {key.Topic}-{key.Partition} up to offset {value.Offset}", keyJson, valueJson);
     }
 
     private static (string, string, string?) OfGroup(string group, short version, ReadOnlyMemory<byte> data)
     {
         var keyJson = Json(json => json.WriteString("group", group));
-        return version >= 0 && GroupMetadataValue.TryRead(data, version, out var value)
-            ? ($"group {group}, generation {value.Generation}: {value.Members.Count} {(value.Members.Count == 1 ? "member" : "members")}", keyJson,
-                Json(json =>
-            {
-                json.WriteString("protocolType", value.ProtocolType);
-                json.WriteNumber("generation", value.Generation);
-                json.WriteString("protocol", value.Protocol);
-                json.WriteString("leader", value.Leader);
-                json.WriteStartArray("members");
-                foreach (var member in value.Members)
-                {
-                    json.WriteStartObject();
-                    json.WriteString("id", member.MemberId);
-                    json.WriteString("instance", member.GroupInstanceId);
-                    json.WriteString("client", member.ClientId);
-                    json.WriteString("host", member.ClientHost);
-                    json.WriteEndObject();
-                }
+        if (version < 0 || !GroupMetadataValue.TryRead(data, version, out var value))
+        {
+            return ($"group {group} is deleted", keyJson, null);
+        }
 
-                json.WriteEndArray();
-            }))
-            : ($"group {group} is deleted", keyJson, null);
+        var valueJson = Json(json =>
+        {
+            json.WriteString("protocolType", value.ProtocolType);
+            json.WriteNumber("generation", value.Generation);
+            json.WriteString("protocol", value.Protocol);
+            json.WriteString("leader", value.Leader);
+            json.WriteStartArray("members");
+            foreach (var member in value.Members)
+            {
+                json.WriteStartObject();
+                json.WriteString("id", member.MemberId);
+                json.WriteString("instance", member.GroupInstanceId);
+                json.WriteString("client", member.ClientId);
+                json.WriteString("host", member.ClientHost);
+                json.WriteEndObject();
+            }
+
+            json.WriteEndArray();
+        });
+        var noun = value.Members.Count == 1 ? "member" : "members";
+        return ($"group {group}, generation {value.Generation}: {value.Members.Count} {noun}", keyJson, valueJson);
     }
 
     private static (string, string, string?) OfTransaction(string id, short version, ReadOnlyMemory<byte> data)
@@ -184,10 +230,8 @@ internal static class InternalRecords
             return ($"transactional id {id} is forgotten", keyJson, null);
         }
 
-        var state = value.TransactionStatus >= 0 && value.TransactionStatus < TransactionStates.Length
-            ? TransactionStates[value.TransactionStatus]
-            : $"in state {value.TransactionStatus}";
-        return ($"transaction of {id} is {state}", keyJson, Json(json =>
+        var state = TransactionStates.ElementAtOrDefault(value.TransactionStatus) ?? $"in state {value.TransactionStatus}";
+        var valueJson = Json(json =>
         {
             json.WriteString("state", state);
             json.WriteNumber("producerId", value.ProducerId);
@@ -204,7 +248,8 @@ internal static class InternalRecords
             }
 
             json.WriteEndArray();
-        }));
+        });
+        return ($"transaction of {id} is {state}", keyJson, valueJson);
     }
 
     private static string Moment(long timestamp) =>

@@ -56,8 +56,8 @@ public sealed class KeyAccess
         var records = new List<ShownRecord>(page.Records.Count);
         foreach (var record in page.Records)
         {
-            var shown = await _decoder.DecodeAsync(new RawRecord(record), query.KeyFormat, query.ValueFormat, cancellation).ConfigureAwait(false);
-            records.Add(shown.Cut(query.MaxText));
+            var decoded = await _decoder.DecodeAsync(new RawRecord(record), query.KeyFormat, query.ValueFormat, cancellation).ConfigureAwait(false);
+            records.Add(decoded.Cut(query.MaxText));
         }
 
         return new ShownKeyPage(records, page.Version, page.NextVersion);

@@ -4,8 +4,12 @@ namespace Milena.Operations.Records;
 
 /// <summary>The window that Streams and SQL append to the key of a windowed aggregate.</summary>
 /// <remarks>
-/// Big-endian milliseconds since 1970 follow the key: the start of a time window, or the end and then the start of a session. The changelog of a
-/// window store adds a sequence number of 4 bytes. Nothing marks such a key, so only times from 2000 to 2099 count.
+/// Times are big-endian milliseconds since 1970. Nothing marks such a key, so only times from 2000 to 2099 count.
+/// <code>
+/// time window             key | start i64
+/// session                 key | end i64   | start i64
+/// window store changelog  key | start i64 | sequence number i32
+/// </code>
 /// </remarks>
 /// <param name="End">Null for a time window, whose size is not in the key.</param>
 public sealed record KeyWindow(DateTimeOffset Start, DateTimeOffset? End)

@@ -37,7 +37,8 @@ public static class LogFile
         Stream file, Func<long> length, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var head = new byte[RecordBatchHeader.Size];
-        for (var position = 0L; ;)
+        var position = 0L;
+        while (true)
         {
             var read = await file.ReadAtLeastAsync(head, head.Length, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
             // Brokers may reserve space behind the last batch.
@@ -46,14 +47,16 @@ public static class LogFile
                 yield break;
             }
 
-            if (read < head.Length || RecordBatchHeader.TryRead(head, out var header) != ErrorCode.None)
+            if (read < head.Length)
+            {
+                yield return new LogBatch(position, default, "The file ends within the head of a batch.");
+                yield break;
+            }
+
+            if (RecordBatchHeader.TryRead(head, out var header) != ErrorCode.None)
             {
                 yield return new LogBatch(
-                    position,
-                    default,
-                    read < head.Length
-                        ? "The file ends within the head of a batch."
-                        : $"There is no batch of the current format (magic {head[RecordBatchHeader.MagicAt]}).");
+                    position, default, $"There is no batch of the current format (magic {head[RecordBatchHeader.MagicAt]}).");
                 yield break;
             }
 
@@ -67,11 +70,9 @@ public static class LogFile
             var bytes = new byte[header.SizeInBytes];
             head.CopyTo(bytes, 0);
             await file.ReadExactlyAsync(bytes.AsMemory(head.Length), cancellation).ConfigureAwait(false);
-            yield return new LogBatch(
-                position,
-                header,
-                RecordBatchHeader.ComputeCrc(bytes) == header.Crc ? null : "The checksum is wrong: the batch is damaged.")
-            { Bytes = bytes };
+            var isIntact = RecordBatchHeader.ComputeCrc(bytes) == header.Crc;
+            var problem = isIntact ? null : "The checksum is wrong: the batch is damaged.";
+            yield return new LogBatch(position, header, problem) { Bytes = bytes };
             position += header.SizeInBytes;
         }
     }
@@ -81,32 +82,37 @@ public static class LogFile
     public static async Task<IReadOnlyList<ShownRecord>> DecodeAsync(
         LogBatch batch, string topic, int partition, RecordDecoder decoder, CancellationToken cancellation = default)
     {
-        var shown = new List<ShownRecord>();
-        foreach (var record in batch.Header.IsControl ? [] : RecordsOf(batch, topic, partition))
+        var decoded = new List<ShownRecord>();
+        if (batch.Header.IsControl)
         {
-            shown.Add(
+            return decoded;
+        }
+
+        foreach (var record in RecordsOf(batch, topic, partition))
+        {
+            decoded.Add(
                 await decoder.DecodeAsync(new RawRecord(record), PartFormat.Automatic, PartFormat.Automatic, cancellation).ConfigureAwait(false));
         }
 
-        return shown;
+        return decoded;
     }
 
     /// <inheritdoc cref="DecodeAsync"/>
     public static List<ConsumedRecord<byte[], byte[]>> RecordsOf(LogBatch batch, string topic, int partition)
     {
         var header = batch.Header;
-        var packed = batch.Bytes.Span[RecordBatchHeader.Size..];
-        PooledBytes? unpacked = null;
+        var payload = batch.Bytes.Span[RecordBatchHeader.Size..];
+        PooledBytes? decompressed = null;
         try
         {
             if (header.Codec != CompressionCodec.None
-                && !Compression.TryDecompress(header.Codec, packed, Compression.MaxDecompressedBound, out unpacked, out var reason))
+                && !Compression.TryDecompress(header.Codec, payload, Compression.MaxDecompressedBound, out decompressed, out var reason))
             {
                 throw new FormatException($"The batch cannot be unpacked: {reason}");
             }
 
             var records = new List<ConsumedRecord<byte[], byte[]>>();
-            var reader = new RecordReader(unpacked is null ? packed : unpacked.Span);
+            var reader = new RecordReader(decompressed is null ? payload : decompressed.Span);
             while (reader.TryRead(out var record))
             {
                 var headers = new List<KeyValuePair<string, byte[]?>>();
@@ -117,13 +123,15 @@ public static class LogFile
                 }
 
                 var time = header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta;
+                var keyBytes = record.HasKey ? record.Key.ToArray() : null;
+                var valueBytes = record.HasValue ? record.Value.ToArray() : null;
                 records.Add(new ConsumedRecord<byte[], byte[]>(
                     topic,
                     partition,
                     header.BaseOffset + record.OffsetDelta,
                     DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(time, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())),
-                    record.HasKey ? record.Key.ToArray() : null,
-                    record.HasValue ? record.Value.ToArray() : null,
+                    keyBytes,
+                    valueBytes,
                     headers));
             }
 
@@ -136,7 +144,7 @@ public static class LogFile
         }
         finally
         {
-            unpacked?.Dispose();
+            decompressed?.Dispose();
         }
     }
 }

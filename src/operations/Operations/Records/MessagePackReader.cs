@@ -3,16 +3,37 @@ using System.Text.Json;
 namespace Milena.Operations.Records;
 
 /// <summary>Reads MessagePack as JSON. Source of the format: github.com/msgpack/msgpack, spec.md.</summary>
+/// <remarks>
+/// The first byte of a value gives its type. In a range with several sizes, each type doubles the size.
+/// <code>
+/// 00-7f  positive fixint                   ca-cb  float of 4 or 8 bytes
+/// 80-8f  map, count in the low 4 bits      cc-cf  unsigned integer of 1 to 8 bytes
+/// 90-9f  array, count in the low 4 bits    d0-d3  signed integer of 1 to 8 bytes
+/// a0-bf  string, length in the low 5 bits  d4-d8  extension of 1 to 16 bytes
+/// c0     nil                               d9-db  string, length in 1 to 4 bytes
+/// c2-c3  false, true                       dc-dd  array, count in 2 or 4 bytes
+/// c4-c6  binary, length in 1 to 4 bytes    de-df  map, count in 2 or 4 bytes
+/// c7-c9  extension, length likewise        e0-ff  negative fixint
+/// </code>
+/// </remarks>
 internal static class MessagePackReader
 {
     /// <param name="anyValue">Whether a single number or string is accepted too.</param>
     /// <returns>Null where the bytes are no MessagePack.</returns>
-    public static string? ToJson(ReadOnlySpan<byte> data, bool anyValue) =>
-        data.Length > 0 && (anyValue || data[0] is (>= 0x80 and <= 0x9f) or (>= 0xdc and <= 0xdf)) ? PackedReader.ToJson(data, Read) : null;
-
-    private static bool Read(ref PackedReader from, Utf8JsonWriter json, int depth)
+    public static string? ToJson(ReadOnlySpan<byte> data, bool anyValue)
     {
-        if (depth > PackedReader.MaxDepth || !from.TryTakeNumber(1, out var type))
+        if (data.IsEmpty)
+        {
+            return null;
+        }
+
+        var isMapOrArray = data[0] is (>= 0x80 and <= 0x9f) or (>= 0xdc and <= 0xdf);
+        return anyValue || isMapOrArray ? PackedReader.ToJson(data, Read) : null;
+    }
+
+    private static bool Read(ref PackedReader reader, Utf8JsonWriter json, int depth)
+    {
+        if (depth > PackedReader.MaxDepth || !reader.TryTakeNumber(1, out var type))
         {
             return false;
         }
@@ -23,11 +44,11 @@ internal static class MessagePackReader
                 json.WriteNumberValue(type);
                 return true;
             case <= 0x8f:
-                return ReadMap(ref from, json, type & 15, depth);
+                return ReadMap(ref reader, json, type & 15, depth);
             case <= 0x9f:
-                return ReadArray(ref from, json, type & 15, depth);
+                return ReadArray(ref reader, json, type & 15, depth);
             case <= 0xbf:
-                return from.TryWriteText((long)(type & 31), json);
+                return reader.TryWriteText((long)(type & 31), json);
             case 0xc0:
                 json.WriteNullValue();
                 return true;
@@ -35,45 +56,42 @@ internal static class MessagePackReader
                 json.WriteBooleanValue(type == 0xc3);
                 return true;
             case >= 0xc4 and <= 0xc6:
-                return from.TryTakeNumber(1 << (int)(type - 0xc4), out var length) && from.TryWriteBytes((long)length, json);
+                return reader.TryTakeNumber(1 << (int)(type - 0xc4), out var length) && reader.TryWriteBytes((long)length, json);
             case >= 0xc7 and <= 0xc9:
                 // An extension has a type of its own before its bytes.
-                return from.TryTakeNumber(1 << (int)(type - 0xc7), out var extension)
-                    && from.TryTake(1, out _)
-                    && from.TryWriteBytes((long)extension, json);
+                return reader.TryTakeNumber(1 << (int)(type - 0xc7), out var extension)
+                    && reader.TryTake(1, out _)
+                    && reader.TryWriteBytes((long)extension, json);
             case 0xca or 0xcb:
-                return from.TryWriteDecimal(type == 0xca ? 4 : 8, json);
-            case >= 0xcc and <= 0xcf when from.TryTakeNumber(1 << (int)(type - 0xcc), out var number):
+                return reader.TryWriteDecimal(type == 0xca ? 4 : 8, json);
+            case >= 0xcc and <= 0xcf when reader.TryTakeNumber(1 << (int)(type - 0xcc), out var number):
                 json.WriteNumberValue(number);
                 return true;
-            case >= 0xd0 and <= 0xd3 when from.TryTakeNumber(1 << (int)(type - 0xd0), out var signed):
+            case >= 0xd0 and <= 0xd3 when reader.TryTakeNumber(1 << (int)(type - 0xd0), out var signed):
                 json.WriteNumberValue(type switch { 0xd0 => (sbyte)signed, 0xd1 => (short)signed, 0xd2 => (int)signed, _ => (long)signed });
                 return true;
             case >= 0xd4 and <= 0xd8:
-                return from.TryTake(1, out _) && from.TryWriteBytes(1L << (int)(type - 0xd4), json);
+                return reader.TryTake(1, out _) && reader.TryWriteBytes(1L << (int)(type - 0xd4), json);
             case >= 0xd9 and <= 0xdb:
-                return from.TryTakeNumber(1 << (int)(type - 0xd9), out var text) && from.TryWriteText((long)text, json);
+                return reader.TryTakeNumber(1 << (int)(type - 0xd9), out var text) && reader.TryWriteText((long)text, json);
             case 0xdc or 0xdd:
-                return from.TryTakeNumber(type == 0xdc ? 2 : 4, out var items) && ReadArray(ref from, json, items, depth);
+                return reader.TryTakeNumber(type == 0xdc ? 2 : 4, out var items) && ReadArray(ref reader, json, items, depth);
             case 0xde or 0xdf:
-                return from.TryTakeNumber(type == 0xde ? 2 : 4, out var members) && ReadMap(ref from, json, members, depth);
+                return reader.TryTakeNumber(type == 0xde ? 2 : 4, out var members) && ReadMap(ref reader, json, members, depth);
+            case >= 0xe0:
+                json.WriteNumberValue((sbyte)type);
+                return true;
             default:
-                return type >= 0xe0 && WriteNegative(json, (sbyte)type);
+                return false;
         }
     }
 
-    private static bool WriteNegative(Utf8JsonWriter json, sbyte number)
-    {
-        json.WriteNumberValue(number);
-        return true;
-    }
-
-    private static bool ReadArray(ref PackedReader from, Utf8JsonWriter json, ulong count, int depth)
+    private static bool ReadArray(ref PackedReader reader, Utf8JsonWriter json, ulong count, int depth)
     {
         json.WriteStartArray();
         for (ulong i = 0; i < count; i++)
         {
-            if (!Read(ref from, json, depth + 1))
+            if (!Read(ref reader, json, depth + 1))
             {
                 return false;
             }
@@ -83,12 +101,12 @@ internal static class MessagePackReader
         return true;
     }
 
-    private static bool ReadMap(ref PackedReader from, Utf8JsonWriter json, ulong count, int depth)
+    private static bool ReadMap(ref PackedReader reader, Utf8JsonWriter json, ulong count, int depth)
     {
         json.WriteStartObject();
         for (ulong i = 0; i < count; i++)
         {
-            if (!ReadName(ref from, json) || !Read(ref from, json, depth + 1))
+            if (!ReadName(ref reader, json) || !Read(ref reader, json, depth + 1))
             {
                 return false;
             }
@@ -99,9 +117,9 @@ internal static class MessagePackReader
     }
 
     /// <summary>Reads a map key. Only strings and numbers can become JSON names.</summary>
-    private static bool ReadName(ref PackedReader from, Utf8JsonWriter json)
+    private static bool ReadName(ref PackedReader reader, Utf8JsonWriter json)
     {
-        if (!from.TryTakeNumber(1, out var type))
+        if (!reader.TryTakeNumber(1, out var type))
         {
             return false;
         }
@@ -112,8 +130,13 @@ internal static class MessagePackReader
             return true;
         }
 
-        var length = type & 31;
-        return (type is >= 0xa0 and <= 0xbf || (type is >= 0xd9 and <= 0xdb && from.TryTakeNumber(1 << (int)(type - 0xd9), out length)))
-            && from.TryWriteText((long)length, json, isName: true);
+        if (type is >= 0xa0 and <= 0xbf)
+        {
+            return reader.TryWriteText((long)(type & 31), json, isName: true);
+        }
+
+        return type is >= 0xd9 and <= 0xdb
+            && reader.TryTakeNumber(1 << (int)(type - 0xd9), out var length)
+            && reader.TryWriteText((long)length, json, isName: true);
     }
 }

@@ -20,11 +20,11 @@ internal ref struct PackedReader(ReadOnlySpan<byte> data)
     /// <returns>Null if the bytes are not valid in the format, or more bytes follow the value.</returns>
     public static string? ToJson(ReadOnlySpan<byte> data, Reading read)
     {
-        var from = new PackedReader(data);
+        var reader = new PackedReader(data);
         var buffer = new ArrayBufferWriter<byte>(Math.Max(256, data.Length));
         using (var json = new Utf8JsonWriter(buffer, RecordDecoder.PlainJson))
         {
-            if (!read(ref from, json, 0) || from.Left > 0)
+            if (!read(ref reader, json, 0) || reader.Left > 0)
             {
                 return null;
             }

@@ -6,8 +6,8 @@ namespace Milena.Operations.Records;
 /// <param name="low">The first offset to search.</param>
 /// <param name="high">The offset after the last one to search.</param>
 /// <param name="query">Gives the direction, and how much to keep: no more than the whole search returns.</param>
-/// <param name="held">Counts the found records, also those that the search has taken.</param>
-internal sealed class PartitionSearch(int partition, long low, long high, RecordQuery query, MemoryReservation? held = null)
+/// <param name="memory">Counts the found records, also those that the search has taken.</param>
+internal sealed class PartitionSearch(int partition, long low, long high, RecordQuery query, MemoryReservation? memory = null)
 {
     private const long MaxWindow = 500_000;
     private const int Growth = 4;
@@ -43,7 +43,19 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
     public bool HasFound => _found.Count > 0;
 
     /// <summary>What a search that is stopped now returns of this partition.</summary>
-    public IEnumerable<ShownRecord> Found => !_isBackwards ? _found : _passed == 0 ? _found.Reverse() : [];
+    public IEnumerable<ShownRecord> Found
+    {
+        get
+        {
+            if (!_isBackwards)
+            {
+                return _found;
+            }
+
+            // An unfinished range lacks its newest records, which would have to come first.
+            return _passed == 0 ? _found.Reverse() : [];
+        }
+    }
 
     /// <summary>
     /// A bound for the timestamps of the records still to come, in the direction of the search, if the partition is ordered by
@@ -52,7 +64,18 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
     public DateTimeOffset? Time => HasFound ? First.Value.Time : _reached;
 
     /// <summary>Where a further search begins in this partition.</summary>
-    public long Next => HasFound ? (_isBackwards ? First.Value.Offset + 1 : First.Value.Offset) : _isBackwards ? _high : _low;
+    public long Next
+    {
+        get
+        {
+            if (_isBackwards)
+            {
+                return HasFound ? First.Value.Offset + 1 : _high;
+            }
+
+            return HasFound ? First.Value.Offset : _low;
+        }
+    }
 
     private LinkedListNode<ShownRecord> First => _isBackwards ? _found.Last! : _found.First!;
 
@@ -66,10 +89,20 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
         _nextSize = _nextSize == 0 ? firstSize : Math.Min(_nextSize * Growth, MaxWindow);
         if (_read > 0)
         {
-            _nextSize = Math.Clamp((long)((double)maxBytes * _read / Math.Max(1, _bytes)), 1, _nextSize);
+            var recordsThatFit = (long)((double)maxBytes * _read / Math.Max(1, _bytes));
+            _nextSize = Math.Clamp(recordsThatFit, 1, _nextSize);
         }
 
-        return _window = _isBackwards ? (Math.Max(_low, _high - _nextSize), _high) : (_low, Math.Min(_high, _low + _nextSize));
+        if (_isBackwards)
+        {
+            _window = (Math.Max(_low, _high - _nextSize), _high);
+        }
+        else
+        {
+            _window = (_low, Math.Min(_high, _low + _nextSize));
+        }
+
+        return _window;
     }
 
     /// <param name="record">The next record of the range, in offset order.</param>
@@ -81,7 +114,7 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
         if (query.Filter.Accepts(record))
         {
             var kept = record.Cut(query.MaxText);
-            held?.Grow(MemoryOf(kept));
+            memory?.Grow(MemoryOf(kept));
             _found.AddLast(kept);
             _foundBytes += record.Bytes;
         }
@@ -90,18 +123,26 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
         {
             // A forward search keeps its progress, even if it ends within the range.
             _low = record.Offset + 1;
-            _reached = _reached > record.Time ? _reached : record.Time;
+            if (_reached is null || record.Time >= _reached)
+            {
+                _reached = record.Time;
+            }
+
             return !query.IsEnough(_found.Count, _foundBytes);
         }
 
         while (_found.First is { } oldest && query.IsEnough(_found.Count - 1, _foundBytes - oldest.Value.Bytes))
         {
-            held?.Shrink(MemoryOf(oldest.Value));
+            memory?.Shrink(MemoryOf(oldest.Value));
             _leftOut = Remove(oldest).Offset + 1;
         }
 
         _passed = record.Offset + 1 - _window.From;
-        _reachedInWindow = _reachedInWindow < record.Time ? _reachedInWindow : record.Time;
+        if (_reachedInWindow is null || record.Time <= _reachedInWindow)
+        {
+            _reachedInWindow = record.Time;
+        }
+
         return true;
     }
 
@@ -111,7 +152,10 @@ internal sealed class PartitionSearch(int partition, long low, long high, Record
         if (_isBackwards)
         {
             _high = _leftOut ?? _window.From;
-            _reached = _reached < _reachedInWindow ? _reached : _reachedInWindow ?? _reached;
+            if (_reached is null || _reachedInWindow <= _reached)
+            {
+                _reached = _reachedInWindow;
+            }
         }
         else if (!query.IsEnough(_found.Count, _foundBytes))
         {

@@ -37,10 +37,12 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         IReadOnlyList<ShownHeader> headers = record.Headers.Count == 0 ? [] : HeadersOf(record, mask);
         ShownPart? key, value;
         string? meaning;
-        if (keyFormat == PartFormat.Automatic && valueFormat == PartFormat.Automatic && record.Key is { } id && InternalRecords.IsBinary(record.Topic)
-            && InternalRecords.Read(record.Topic, id, record.Value) is { } known)
+        var isAutomatic = keyFormat == PartFormat.Automatic && valueFormat == PartFormat.Automatic;
+        var isInternal = isAutomatic && InternalRecords.IsBinary(record.Topic);
+        if (isInternal && record.Key is { } keyBytes
+            && InternalRecords.Read(record.Topic, keyBytes, record.Value) is { } known)
         {
-            key = new ShownPart(PartFormat.Internal, known.Key, id.Length);
+            key = new ShownPart(PartFormat.Internal, known.Key, keyBytes.Length);
             value = known.Value is null ? null : new ShownPart(PartFormat.Internal, known.Value, record.Value!.Length);
             key = mask?.Key.Apply(key) ?? key;
             value = mask?.Value.Apply(value) ?? value;
@@ -68,48 +70,85 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
     /// <summary>Whether a record with this key would show less than all of it.</summary>
     internal async ValueTask<bool> MasksKeyAsync(string topic, byte[] key, CancellationToken cancellation)
     {
+        if (masks is null)
+        {
+            return false;
+        }
+
         var record = new RawRecord(new ConsumedRecord<byte[], byte[]>(topic, 0, 0, default, key, null, []));
-        return masks is not null
-            && await DecodeAsync(record, PartFormat.Automatic, PartFormat.Automatic, cancellation).ConfigureAwait(false) is { Key.IsMasked: true };
+        var decoded = await DecodeAsync(record, PartFormat.Automatic, PartFormat.Automatic, cancellation).ConfigureAwait(false);
+        return decoded.Key is { IsMasked: true };
     }
 
     private static List<ShownHeader> HeadersOf(ConsumedRecord<byte[], byte[]> record, TopicMask? mask) =>
     [
         .. record.Headers
-            .Select(header =>
-                new ShownHeader(header.Key, header.Value is null ? null : Texts.Read(header.Value) ?? $"0x{Convert.ToHexStringLower(header.Value)}"))
+            .Select(header => new ShownHeader(header.Key, DecodeHeaderValue(header.Value)))
             .Select(header => mask?.Apply(header) ?? header)
     ];
 
-    private async ValueTask<TopicMask> MaskOfAsync(string topic, MaskRules rules, CancellationToken cancellation) =>
-        _masks.TryGetValue(topic, out var mask) && !mask.IsOutdated
-            ? mask
-            : _masks[topic] = await TopicMask.LoadAsync(topic, rules, registry, cancellation).ConfigureAwait(false);
-
-    private async ValueTask<ShownPart?> ShowAsync(
-        ConsumedRecord<byte[], byte[]> record, bool isKey, PartFormat format, PartMask? mask, CancellationToken cancellation)
+    private static string? DecodeHeaderValue(byte[]? value)
     {
-        // Where a rule applies, the chosen format does not count: as bytes or text, the data would show its masked fields.
-        var part = await DecodeAsync(record, isKey, mask is null ? format : PartFormat.Automatic, cancellation).ConfigureAwait(false);
-        return mask?.Apply(part?.Hex is null ? part : part with { Hex = null })
-            ?? (mask is null || format == PartFormat.Automatic ? part : await DecodeAsync(record, isKey, format, cancellation).ConfigureAwait(false));
-    }
-
-    private async ValueTask<ShownPart?> DecodeAsync(
-        ConsumedRecord<byte[], byte[]> record, bool isKey, PartFormat format, CancellationToken cancellation)
-    {
-        if ((isKey ? record.Key : record.Value) is not { } bytes)
+        if (value is null)
         {
             return null;
         }
 
-        var header = record.Headers.Count == 0 ? null : FindHeader(record, isKey ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader);
-        var whole = await DecodeAsync(bytes, header, format, cancellation).ConfigureAwait(false);
-        if (readsWindows && isKey && format == PartFormat.Automatic && whole.Format == PartFormat.Hex)
+        return Texts.Read(value) ?? $"0x{Convert.ToHexStringLower(value)}";
+    }
+
+    private async ValueTask<TopicMask> MaskOfAsync(string topic, MaskRules rules, CancellationToken cancellation)
+    {
+        if (!_masks.TryGetValue(topic, out var mask) || mask.IsOutdated)
+        {
+            mask = await TopicMask.LoadAsync(topic, rules, registry, cancellation).ConfigureAwait(false);
+            _masks[topic] = mask;
+        }
+
+        return mask;
+    }
+
+    private async ValueTask<ShownPart?> ShowAsync(
+        ConsumedRecord<byte[], byte[]> record, bool isKey, PartFormat format, PartMask? mask, CancellationToken cancellation)
+    {
+        if (mask is not null)
+        {
+            // Where a rule applies, the chosen format does not count: as bytes or text, the data would show its masked fields.
+            var part = await DecodePartAsync(record, isKey, PartFormat.Automatic, cancellation).ConfigureAwait(false);
+            var withoutHex = part?.Hex is null ? part : part with { Hex = null };
+            if (mask.Apply(withoutHex) is { } masked)
+            {
+                return masked;
+            }
+
+            if (format == PartFormat.Automatic)
+            {
+                return part;
+            }
+        }
+
+        return await DecodePartAsync(record, isKey, format, cancellation).ConfigureAwait(false);
+    }
+
+    private async ValueTask<ShownPart?> DecodePartAsync(
+        ConsumedRecord<byte[], byte[]> record, bool isKey, PartFormat format, CancellationToken cancellation)
+    {
+        var bytes = isKey ? record.Key : record.Value;
+        if (bytes is null)
+        {
+            return null;
+        }
+
+        var headerName = isKey ? SchemaFrame.KeyHeader : SchemaFrame.ValueHeader;
+        var header = record.Headers.Count == 0 ? null : FindHeader(record, headerName);
+        var whole = await DecodeBytesAsync(bytes, header, format, cancellation).ConfigureAwait(false);
+        var isUnrecognized = format == PartFormat.Automatic && whole.Format == PartFormat.Hex;
+        if (readsWindows && isKey && isUnrecognized)
         {
             foreach (var (key, window) in KeyWindow.Split(record.Topic, bytes))
             {
-                if (await DecodeAsync(key, header, format, cancellation).ConfigureAwait(false) is { Format: not PartFormat.Hex } inner)
+                var inner = await DecodeBytesAsync(key, header, format, cancellation).ConfigureAwait(false);
+                if (inner.Format != PartFormat.Hex)
                 {
                     return inner with { Window = window, Hex = whole.Text, Bytes = bytes.Length };
                 }
@@ -119,7 +158,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         return whole;
     }
 
-    private async ValueTask<ShownPart> DecodeAsync(byte[] bytes, byte[]? header, PartFormat format, CancellationToken cancellation)
+    private async ValueTask<ShownPart> DecodeBytesAsync(byte[] bytes, byte[]? header, PartFormat format, CancellationToken cancellation)
     {
         if (format is not (PartFormat.Automatic or PartFormat.Avro or PartFormat.Protobuf or PartFormat.JsonSchema))
         {
@@ -139,9 +178,17 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         }
 
         // An 8-byte number may also begin with a zero byte. If the registry supplies no schema, assume that it is a number.
-        return header is null && bytes.Length == sizeof(long) && format == PartFormat.Automatic
-            ? Guess(bytes) with { IsUnread = !schema.IsUnknown }
-            : Bytes(bytes, schema.Problem!) with { SchemaId = frame!.Id, LacksSchema = schema.IsUnknown || schema.LacksResponse, IsUnread = true };
+        if (header is null && bytes.Length == sizeof(long) && format == PartFormat.Automatic)
+        {
+            return Guess(bytes) with { IsUnread = !schema.IsUnknown };
+        }
+
+        return Bytes(bytes, schema.Problem!) with
+        {
+            SchemaId = frame!.Id,
+            LacksSchema = schema.IsUnknown || schema.LacksResponse,
+            IsUnread = true,
+        };
     }
 
     private static byte[]? FindHeader(ConsumedRecord<byte[], byte[]> record, string name) =>
@@ -165,8 +212,14 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
             var buffer = new ArrayBufferWriter<byte>(Math.Max(256, bytes.Length));
             using (var json = new Utf8JsonWriter(buffer, PlainJson))
             {
-                // A JSON Schema declares a decimal as a number, so the data fits it only once the decimal is one.
-                reader.Read(format == PartFormat.JsonSchema ? Base64Decimals.ToNumbers(bytes.AsSpan(start), shape) : bytes.AsSpan(start), json);
+                ReadOnlySpan<byte> payload = bytes.AsSpan(start);
+                if (format == PartFormat.JsonSchema)
+                {
+                    // A JSON Schema declares a decimal as a number, so decimals in base64 must be converted first.
+                    payload = Base64Decimals.ToNumbers(payload, shape);
+                }
+
+                reader.Read(payload, json);
             }
 
             var text = Texts.OfJson(format == PartFormat.Protobuf ? Base64Decimals.ToNumbers(buffer.WrittenSpan, shape) : buffer.WrittenSpan);
@@ -191,10 +244,17 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
             return known;
         }
 
+        var loaded = await LoadSchemaAsync(frame, cancellation).ConfigureAwait(false);
+        _schemas[key] = loaded;
+        return loaded;
+    }
+
+    private async ValueTask<KnownSchema> LoadSchemaAsync(SchemaFrame frame, CancellationToken cancellation)
+    {
         var name = frame.Id is { } number ? $"schema {number}" : $"schema {frame.Guid}";
         if (registry is null)
         {
-            return _schemas[key] = new KnownSchema(null, $"The data names {name}, and there is no schema registry to ask.") { LacksResponse = true };
+            return new KnownSchema(null, $"The data names {name}, and there is no schema registry to ask.") { LacksResponse = true };
         }
 
         try
@@ -202,11 +262,11 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
             var registered = frame.Id is { } id
                 ? await registry.GetAsync(id, cancellation: cancellation).ConfigureAwait(false)
                 : await registry.GetAsync(frame.Guid!.Value, cancellation).ConfigureAwait(false);
-            return _schemas[key] = new KnownSchema(registered, null);
+            return new KnownSchema(registered, null);
         }
         catch (Exception e) when (e is RegistryException or InvalidSchemaException)
         {
-            return _schemas[key] = new KnownSchema(null, $"The data seems to have {name}, which cannot be read: {e.Message}")
+            return new KnownSchema(null, $"The data seems to have {name}, which cannot be read: {e.Message}")
             {
                 LacksResponse = e is RegistryException { ErrorCode: 0 },
                 IsUnknown = e is RegistryException { ErrorCode: NoSuchSchema },
@@ -237,14 +297,23 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
     private static ShownPart As(byte[] bytes, PartFormat format) => format switch
     {
         PartFormat.Text => new ShownPart(format, Encoding.UTF8.GetString(bytes), bytes.Length),
-        PartFormat.Json when RecordJson.Trim(bytes) is var json && IsJson(json, anyValue: true) =>
-            new ShownPart(format, Encoding.UTF8.GetString(json), bytes.Length),
-        PartFormat.Json => Bytes(bytes, "The data is no JSON."),
+        PartFormat.Json => DecodeAsJson(bytes),
         PartFormat.Base64 => new ShownPart(format, Convert.ToBase64String(bytes), bytes.Length),
         PartFormat.Integer or PartFormat.Decimal => ReadNumber(bytes, format) ?? Bytes(bytes, $"{bytes.Length} bytes are no such number."),
         PartFormat.MessagePack or PartFormat.Cbor => ReadPacked(bytes, format, anyValue: true) ?? Bytes(bytes, $"The data is no {format}."),
         _ => Bytes(bytes, null),
     };
+
+    private static ShownPart DecodeAsJson(byte[] bytes)
+    {
+        var json = RecordJson.Trim(bytes);
+        if (!IsJson(json, anyValue: true))
+        {
+            return Bytes(bytes, "The data is no JSON.");
+        }
+
+        return new ShownPart(PartFormat.Json, Encoding.UTF8.GetString(json), bytes.Length);
+    }
 
     private static ShownPart Bytes(byte[] bytes, string? problem) =>
         new(PartFormat.Hex, Convert.ToHexStringLower(bytes), bytes.Length) { Problem = problem };
@@ -252,10 +321,12 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
     /// <param name="anyValue">
     /// Whether to accept values other than an object or array. Nearly any bytes are a valid number or string in these formats.
     /// </param>
-    private static ShownPart? ReadPacked(byte[] bytes, PartFormat format, bool anyValue) =>
-        (format == PartFormat.Cbor ? CborReader.ToJson(bytes, anyValue) : MessagePackReader.ToJson(bytes, anyValue)) is { } json
-            ? new ShownPart(format, json, bytes.Length)
-            : null;
+    private static ShownPart? ReadPacked(byte[] bytes, PartFormat format, bool anyValue)
+    {
+        var isCbor = format == PartFormat.Cbor;
+        var json = isCbor ? CborReader.ToJson(bytes, anyValue) : MessagePackReader.ToJson(bytes, anyValue);
+        return json is null ? null : new ShownPart(format, json, bytes.Length);
+    }
 
     private static bool IsJson(ReadOnlySpan<byte> bytes, bool anyValue = false)
     {
@@ -282,7 +353,7 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
     /// <param name="wanted">Null for the kind that gives the more likely number.</param>
     private static ShownPart? ReadNumber(byte[] bytes, PartFormat? wanted)
     {
-        const double small = 1e-6, large = 1e12;
+        const double minTypicalDouble = 1e-6, maxTypicalDouble = 1e12;
         (long Integer, double Decimal)? read = bytes.Length switch
         {
             2 when wanted != PartFormat.Decimal => (BinaryPrimitives.ReadInt16BigEndian(bytes), double.NaN),
@@ -298,13 +369,18 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
         }
 
         // The bits of a typical double make a huge integer, and those of a typical integer a tiny double.
-        var isDecimal = wanted == PartFormat.Decimal || (wanted is null && Math.Abs(number) is >= small and <= large);
-        return isDecimal
-            ? new ShownPart(
-                PartFormat.Decimal,
-                bytes.Length == 4 ? ((float)number).ToString(CultureInfo.InvariantCulture) : number.ToString(CultureInfo.InvariantCulture),
-                bytes.Length)
-            : new ShownPart(PartFormat.Integer, integer.ToString(CultureInfo.InvariantCulture), bytes.Length);
+        var isDecimal = wanted == PartFormat.Decimal || (wanted is null && Math.Abs(number) is >= minTypicalDouble and <= maxTypicalDouble);
+        if (!isDecimal)
+        {
+            return new ShownPart(PartFormat.Integer, integer.ToString(CultureInfo.InvariantCulture), bytes.Length);
+        }
+
+        if (bytes.Length == sizeof(float))
+        {
+            return new ShownPart(PartFormat.Decimal, ((float)number).ToString(CultureInfo.InvariantCulture), bytes.Length);
+        }
+
+        return new ShownPart(PartFormat.Decimal, number.ToString(CultureInfo.InvariantCulture), bytes.Length);
     }
 
     /// <param name="Schema">Null where it cannot be had, for the reason in <paramref name="Problem"/>.</param>
@@ -324,10 +400,18 @@ public sealed class RecordDecoder(ISchemaRegistry? registry, MaskRules? masks = 
 
         public (IJsonReader Reader, SchemaShape Shape) ReaderOf(IReadOnlyList<int> messageIndexes) => _readers.GetOrAdd(
             string.Join(',', messageIndexes),
-            static (_, of) => (
-                of.Schema.Schema is AvroSchema avro ? new AvroJsonCodec(avro.Type, isPlain: true) : of.Schema.Schema.CreateJsonCodec(of.Indexes),
-                new SchemaShape(of.Schema, (of.Schema.Schema as ProtobufSchema)?.ShapeOf(of.Indexes))),
+            static (_, state) => CreateReader(state.Schema, state.Indexes),
             (Schema: Schema!, Indexes: messageIndexes));
+
+        private static (IJsonReader, SchemaShape) CreateReader(RegisteredSchema registered, IReadOnlyList<int> indexes)
+        {
+            IJsonReader reader = registered.Schema switch
+            {
+                AvroSchema avro => new AvroJsonCodec(avro.Type, isPlain: true),
+                _ => registered.Schema.CreateJsonCodec(indexes),
+            };
+            return (reader, new SchemaShape(registered, (registered.Schema as ProtobufSchema)?.ShapeOf(indexes)));
+        }
     }
 }
 

@@ -60,10 +60,14 @@ public static class RecordExport
     }
 
     /// <summary>The record as a row under <see cref="CsvHead"/>. No text in it becomes a formula when a spreadsheet opens the file.</summary>
-    public static string CsvLine(ShownRecord record) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{record.Partition},{record.Offset},{Moment(record.Time)},{Cell(WithWindow(Unsplit(record.Key)))},{Cell(record.Value?.Text)},"
-            + $"{Cell(string.Join('\n', record.Headers.Select(header => $"{header.Name}={header.Value}")))}\r\n");
+    public static string CsvLine(ShownRecord record)
+    {
+        var key = Cell(WithWindow(Unsplit(record.Key)));
+        var value = Cell(record.Value?.Text);
+        var headers = Cell(string.Join('\n', record.Headers.Select(header => $"{header.Name}={header.Value}")));
+        return string.Create(
+            CultureInfo.InvariantCulture, $"{record.Partition},{record.Offset},{Moment(record.Time)},{key},{value},{headers}\r\n");
+    }
 
     /// <summary>Escapes a string so that no spreadsheet treats it as a formula. Numbers stay unchanged.</summary>
     /// <remarks>
@@ -77,24 +81,38 @@ public static class RecordExport
             return text;
         }
 
-        var plain = new StringBuilder(text.Length + 8);
-        var isStart = true;
+        var escaped = new StringBuilder(text.Length + 8);
+        var isCellStart = true;
         foreach (var character in text)
         {
-            if (isStart && FormulaStarts.Contains(character))
+            if (isCellStart && FormulaStarts.Contains(character))
             {
-                plain.Append('\'');
+                escaped.Append('\'');
             }
 
-            isStart = character is ';' or '\t' or '\r' or '\n' || (isStart && (character == '"' || char.IsWhiteSpace(character)));
-            plain.Append(character);
+            var isSeparator = character is ';' or '\t' or '\r' or '\n';
+            var isLeadingFiller = isCellStart && (character == '"' || char.IsWhiteSpace(character));
+            isCellStart = isSeparator || isLeadingFiller;
+            escaped.Append(character);
         }
 
-        return plain.ToString();
+        return escaped.ToString();
     }
 
-    internal static string Cell(string? text) =>
-        string.IsNullOrEmpty(text) ? "" : IsNumber(text) ? text : $"\"{WithoutFormula(text).Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
+    internal static string Cell(string? text)
+    {
+        if (string.IsNullOrEmpty(text))
+        {
+            return "";
+        }
+
+        if (IsNumber(text))
+        {
+            return text;
+        }
+
+        return $"\"{WithoutFormula(text).Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
+    }
 
     private static bool IsNumber(string text) => double.TryParse(
         text, NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent, CultureInfo.InvariantCulture, out _);
@@ -118,7 +136,7 @@ public static class RecordExport
         }
     }
 
-    /// <summary>A window is only a guess, and the key without it is another key. So a file has all bytes.</summary>
+    /// <summary>An export keeps all bytes of a windowed key: the window is only a guess, and without it the key differs.</summary>
     private static ShownPart? Unsplit(ShownPart? key) => key?.Hex is { } hex ? new ShownPart(PartFormat.Hex, hex, key.Bytes) : key;
 
     internal static string? WithWindow(ShownPart? key) => key?.Window is { } window ? $"{key.Text}@{Interval(window)}" : key?.Text;

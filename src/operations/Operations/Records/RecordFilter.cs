@@ -39,12 +39,11 @@ public sealed record RecordFilter(string? Key = null, string? Value = null, stri
             return false;
         }
 
-        var decidable = this with
-        {
-            Key = isKeyUnread ? null : Key,
-            Value = isValueUnread ? null : Value,
-            Condition = Condition?.NeedsUnread(record) == true ? null : Condition,
-        };
+        // Apply only the criteria that do not depend on an undecoded part.
+        var key = isKeyUnread ? null : Key;
+        var value = isValueUnread ? null : Value;
+        var condition = Condition?.NeedsUnread(record) == true ? null : Condition;
+        var decidable = this with { Key = key, Value = value, Condition = condition };
         return decidable.Matches(record);
     }
 

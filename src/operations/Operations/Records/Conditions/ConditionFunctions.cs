@@ -12,7 +12,7 @@ internal static class ConditionFunctions
         (["LOWER", "LCASE"], 1, 1, values => Text(values, text => text.ToLowerInvariant())),
         (["UPPER", "UCASE"], 1, 1, values => Text(values, text => text.ToUpperInvariant())),
         (["TRIM"], 1, 1, values => Text(values, text => text.Trim())),
-        (["LENGTH", "LEN"], 1, 1, values => values[0] is { } text ? ConditionValue.Of(text.Text.Length) : null),
+        (["LENGTH", "LEN"], 1, 1, GetTextLength),
         (["SUBSTRING", "SUBSTR"], 2, 3, Substring),
         (["CONCAT"], 1, int.MaxValue, values => ConditionValue.Of(string.Concat(values.Select(value => value?.Text)))),
         (["COALESCE", "IFNULL"], 1, int.MaxValue, values => values.FirstOrDefault(value => value is not null)),
@@ -20,12 +20,8 @@ internal static class ConditionFunctions
         (["FLOOR"], 1, 1, values => Number(values, number => number.Floor())),
         (["CEIL", "CEILING"], 1, 1, values => Number(values, number => number.Ceiling())),
         (["ROUND"], 1, 1, values => Number(values, number => number.Round())),
-        (["ARRAY_LENGTH"], 1, 1, values => Items(values[0]) is { } items ? ConditionValue.Of(items.Count) : null),
-        (["ARRAY_CONTAINS"], 2, 2,
-            values =>
-                Items(values[0]) is { } items && values[1] is { } wanted
-                    ? ConditionValue.Of(items.Exists(item => item?.CompareTo(wanted) == 0))
-                    : null),
+        (["ARRAY_LENGTH"], 1, 1, GetArrayLength),
+        (["ARRAY_CONTAINS"], 2, 2, ArrayContains),
         (["NOW", "UNIX_TIMESTAMP"], 0, 0, _ => ConditionValue.Of(DateTimeOffset.UtcNow)),
     ];
 
@@ -38,9 +34,40 @@ internal static class ConditionFunctions
             throw new FormatException($"Conditions have no function {name}. They have {string.Join(", ", All.Select(entry => entry.Names[0]))}.");
         }
 
-        return arguments.Count >= found.Fewest && arguments.Count <= found.Max
-            ? new Call(found.Function, arguments)
-            : throw new FormatException($"{name.ToUpperInvariant()} has {(found.Fewest == found.Max ? $"{found.Fewest}" : found.Max == int.MaxValue ? $"{found.Fewest} or more" : $"{found.Fewest} or {found.Max}")} argument{(found.Max == 1 ? "" : "s")}, and not {arguments.Count}.");
+        if (arguments.Count < found.Fewest || arguments.Count > found.Max)
+        {
+            var arity = DescribeArity(found.Fewest, found.Max);
+            var plural = found.Max == 1 ? "" : "s";
+            throw new FormatException($"{name.ToUpperInvariant()} has {arity} argument{plural}, and not {arguments.Count}.");
+        }
+
+        return new Call(found.Function, arguments);
+    }
+
+    private static string DescribeArity(int min, int max)
+    {
+        if (min == max)
+        {
+            return $"{min}";
+        }
+
+        return max == int.MaxValue ? $"{min} or more" : $"{min} or {max}";
+    }
+
+    private static ConditionValue? GetTextLength(IReadOnlyList<ConditionValue?> values) =>
+        values[0] is { } value ? ConditionValue.Of(value.Text.Length) : null;
+
+    private static ConditionValue? GetArrayLength(IReadOnlyList<ConditionValue?> values) =>
+        Items(values[0]) is { } items ? ConditionValue.Of(items.Count) : null;
+
+    private static ConditionValue? ArrayContains(IReadOnlyList<ConditionValue?> values)
+    {
+        if (Items(values[0]) is not { } items || values[1] is not { } wanted)
+        {
+            return null;
+        }
+
+        return ConditionValue.Of(items.Exists(item => item?.CompareTo(wanted) == 0));
     }
 
     private static ConditionValue? Text(IReadOnlyList<ConditionValue?> values, Func<string, string> change) =>
@@ -57,9 +84,15 @@ internal static class ConditionFunctions
             return null;
         }
 
-        var start = (int)BigInteger.Clamp(first < 0 ? text.Length + first : first - 1, 0, text.Length);
+        var index = first < 0 ? text.Length + first : first - 1;
+        var start = (int)BigInteger.Clamp(index, 0, text.Length);
         var length = values.Count < 3 ? text.Length : values[2]?.AsNumber()?.Floor().Unscaled;
-        return length is { } max ? ConditionValue.Of(text.Substring(start, (int)BigInteger.Clamp(max, 0, text.Length - start))) : null;
+        if (length is null)
+        {
+            return null;
+        }
+
+        return ConditionValue.Of(text.Substring(start, (int)BigInteger.Clamp(length.Value, 0, text.Length - start)));
     }
 
     /// <returns>Null where the value is no array.</returns>

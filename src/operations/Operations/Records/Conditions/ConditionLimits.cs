@@ -23,13 +23,14 @@ internal sealed class ConditionLimits
     /// <param name="condition">Null for no limits.</param>
     public ConditionLimits(Expression? condition)
     {
-        for (var open = new Stack<Expression?>([condition]); open.TryPop(out var part);)
+        var pending = new Stack<Expression?>([condition]);
+        while (pending.TryPop(out var part))
         {
             switch (part)
             {
                 case And both:
-                    open.Push(both.Left);
-                    open.Push(both.Right);
+                    pending.Push(both.Left);
+                    pending.Push(both.Right);
                     break;
                 case Comparison { Left: FieldPath field } comparison when ConstantOf(comparison.Right) is { } value:
                     Add(part, field, comparison.Operator, [value]);
@@ -64,23 +65,34 @@ internal sealed class ConditionLimits
     private static ConditionValue? ConstantOf(Expression expression)
     {
         using var values = new RecordValues(Blank);
-        return expression is Literal or Call { Arguments: [] }
-            or Arithmetic { Operator: "+" or "-", Left: Literal or Call { Arguments: [] }, Right: Literal }
-            ? expression.Of(values)
-            : null;
+        var isConstant = expression is Literal or Call { Arguments: [] };
+        var isShiftedConstant =
+            expression is Arithmetic { Operator: "+" or "-", Left: Literal or Call { Arguments: [] }, Right: Literal };
+        return isConstant || isShiftedConstant ? expression.Of(values) : null;
     }
 
     private static void Narrow(ref (long From, long To) range, string comparison, ExactNumber number)
     {
-        var whole = (long)BigInteger.Clamp(number.Floor().Unscaled, 0, long.MaxValue - 1);
-        range = (
-            comparison is "=" or ">" or ">=" ? Math.Max(range.From, whole) : range.From,
-            comparison is "=" or "<" or "<=" ? Math.Min(range.To, whole + 1) : range.To);
+        var bound = (long)BigInteger.Clamp(number.Floor().Unscaled, 0, long.MaxValue - 1);
+        if (comparison is "=" or ">" or ">=")
+        {
+            range.From = Math.Max(range.From, bound);
+        }
+
+        if (comparison is "=" or "<" or "<=")
+        {
+            range.To = Math.Min(range.To, bound + 1);
+        }
     }
 
     private void Add(Expression part, FieldPath field, string comparison, List<ConditionValue> values)
     {
-        switch (field.Steps is [var step] ? step.Name?.ToLowerInvariant() : null)
+        if (field.Steps is not [var step])
+        {
+            return;
+        }
+
+        switch (step.Name?.ToLowerInvariant())
         {
             case "partition" or "rowpartition":
                 _ofPartition.Add(part);

@@ -35,7 +35,14 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
     /// <summary>Skips a leading WHERE, which is often copied with a condition, unless the word is the name of a field.</summary>
     private void SkipWhere()
     {
-        if (TryWord("where") && !(char.IsLetterOrDigit(Peek()) || Peek() is '(' or '"' or '`' or '\''))
+        if (!TryWord("where"))
+        {
+            return;
+        }
+
+        var next = Peek();
+        var isConditionNext = char.IsLetterOrDigit(next) || next is '(' or '"' or '`' or '\'';
+        if (!isConditionNext)
         {
             At = 0;
         }
@@ -71,7 +78,12 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         if (TryWord("is"))
         {
             var isNot = TryWord("not");
-            return !TryWord("null") ? throw Expected("'null'") : isNot ? new Not(new IsNull(left)) : new IsNull(left);
+            if (!TryWord("null"))
+            {
+                throw Expected("'null'");
+            }
+
+            return isNot ? new Not(new IsNull(left)) : new IsNull(left);
         }
 
         var isWanted = !TryWord("not");
@@ -87,7 +99,12 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
 
         if (TryWord("in"))
         {
-            return new In(left, TrySign("(") ? ReadList() : throw Expected("'('"), isWanted);
+            if (!TrySign("("))
+            {
+                throw Expected("'('");
+            }
+
+            return new In(left, ReadList(), isWanted);
         }
 
         if (TryWord("between"))
@@ -107,8 +124,15 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
             throw Expected("like, in, between or contains");
         }
 
-        var (_, meaning) = Comparisons.FirstOrDefault(comparison => TrySign(comparison.Sign));
-        return meaning is null ? left : new Comparison(left, meaning, ReadSum(isRight: true));
+        foreach (var (sign, meaning) in Comparisons)
+        {
+            if (TrySign(sign))
+            {
+                return new Comparison(left, meaning, ReadSum(isRight: true));
+            }
+        }
+
+        return left;
     }
 
     /// <param name="isRight">Whether this is the right side of a comparison. There, double quotes enclose a string; elsewhere, a name.</param>
@@ -149,7 +173,7 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         if (first == '(')
         {
             At++;
-            return Deeper(() => ReadOr() is var inner && TrySign(")") ? inner : throw Expected("')'"));
+            return Deeper(ReadToClosingParenthesis);
         }
 
         if (first == '\'' || (first == '"' && isRight))
@@ -158,18 +182,40 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
             return new Literal(new ConditionValue(quoted, Time: ConditionValue.ReadTime(quoted)));
         }
 
-        return TryReadNumber() ?? (
-            TryWord("true") ? new Literal(ConditionValue.Of(true))
-            : TryWord("false") ? new Literal(ConditionValue.Of(false))
-            : ReadNamed(isRight));
+        if (TryReadNumber() is { } number)
+        {
+            return number;
+        }
+
+        if (TryWord("true"))
+        {
+            return new Literal(ConditionValue.Of(true));
+        }
+
+        if (TryWord("false"))
+        {
+            return new Literal(ConditionValue.Of(false));
+        }
+
+        return ReadNamed(isRight);
+    }
+
+    private Expression ReadToClosingParenthesis()
+    {
+        var inner = ReadOr();
+        if (!TrySign(")"))
+        {
+            throw Expected("')'");
+        }
+
+        return inner;
     }
 
     /// <returns>Null if there is no number here. Field names can also begin with a digit.</returns>
     private Literal? TryReadNumber()
     {
         var end = At;
-        while (end < All.Length
-            && (char.IsLetterOrDigit(All[end]) || All[end] == '.' || (All[end] is '-' or '+' && (end == At || All[end - 1] is 'e' or 'E'))))
+        while (end < All.Length && CanBePartOfNumber(end))
         {
             end++;
         }
@@ -184,6 +230,16 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
 
         At = end;
         return new Literal(new ConditionValue(word, IsNumber: true));
+    }
+
+    private bool CanBePartOfNumber(int index)
+    {
+        if (All[index] is '-' or '+')
+        {
+            return index == At || All[index - 1] is 'e' or 'E';
+        }
+
+        return char.IsLetterOrDigit(All[index]) || All[index] == '.';
     }
 
     /// <summary>A field, or the call of a function.</summary>
@@ -205,17 +261,25 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
             }
             else if (At < All.Length && All[At] == '[')
             {
-                var end = All.IndexOf(']', At);
-                path.Add(end > 0 && int.TryParse(All.AsSpan(At + 1, end - At - 1), NumberStyles.None, CultureInfo.InvariantCulture, out var index)
-                    ? new PathStep(null, index)
-                    : throw Expected("the index of an item, such as [0]"));
-                At = end + 1;
+                path.Add(new PathStep(null, ReadArrayIndex()));
             }
             else
             {
                 return new FieldPath(path);
             }
         }
+    }
+
+    private int ReadArrayIndex()
+    {
+        var end = All.IndexOf(']', At);
+        if (end <= 0 || !int.TryParse(All.AsSpan(At + 1, end - At - 1), NumberStyles.None, CultureInfo.InvariantCulture, out var index))
+        {
+            throw Expected("the index of an item, such as [0]");
+        }
+
+        At = end + 1;
+        return index;
     }
 
     private string ReadName(string what)
@@ -226,10 +290,7 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
         }
 
         var start = At;
-        while (At < All.Length
-            && (char.IsLetterOrDigit(All[At])
-                || All[At] is '_' or '@' or '$'
-                || (All[At] == '-' && !All.AsSpan(At).StartsWith("->", StringComparison.Ordinal))))
+        while (At < All.Length && IsPartOfName(At))
         {
             At++;
         }
@@ -241,6 +302,13 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
 
         return All[start..At];
     }
+
+    private bool IsPartOfName(int index) => All[index] switch
+    {
+        '_' or '@' or '$' => true,
+        '-' => !All.AsSpan(index).StartsWith("->", StringComparison.Ordinal),
+        _ => char.IsLetterOrDigit(All[index]),
+    };
 
     /// <summary>Values with commas between them, up to the closing parenthesis.</summary>
     private List<Expression> ReadList()
@@ -261,7 +329,8 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
 
     private Expression Deeper(Func<Expression> read)
     {
-        if (++_depth > MaxDepth)
+        _depth++;
+        if (_depth > MaxDepth)
         {
             throw new FormatException($"The condition nests more than {MaxDepth} levels deep.");
         }
@@ -272,6 +341,13 @@ internal sealed class ConditionParser(string text) : ConditionReader(text)
     }
 
     /// <summary>Rejects a field name alone as a condition. The user most likely meant a string, and the search would find nothing.</summary>
-    private Expression Condition(Expression expression) =>
-        expression is Test or Call ? expression : throw Expected("a comparison, such as = or like,");
+    private Expression Condition(Expression expression)
+    {
+        if (expression is not (Test or Call))
+        {
+            throw Expected("a comparison, such as = or like,");
+        }
+
+        return expression;
+    }
 }

@@ -5,6 +5,8 @@ namespace Milena.Operations.Records.Conditions;
 /// <summary>Reads the words, operators and quoted strings of a condition.</summary>
 internal abstract class ConditionReader(string text)
 {
+    private const int MaxExcerptLength = 20;
+
     protected string All { get; } = text;
 
     protected int At { get; set; }
@@ -14,22 +16,22 @@ internal abstract class ConditionReader(string text)
     {
         var start = At;
         var quote = All[At++];
-        var read = new StringBuilder();
+        var content = new StringBuilder();
         while (At < All.Length)
         {
             var next = All[At++];
             if (next != quote)
             {
-                read.Append(next);
+                content.Append(next);
             }
             else if (At < All.Length && All[At] == quote)
             {
-                read.Append(quote);
+                content.Append(quote);
                 At++;
             }
             else
             {
-                return read.ToString();
+                return content.ToString();
             }
         }
 
@@ -63,8 +65,8 @@ internal abstract class ConditionReader(string text)
     {
         Peek();
         var end = At + word.Length;
-        if (!All.AsSpan(At).StartsWith(word, StringComparison.OrdinalIgnoreCase)
-            || (end < All.Length && (char.IsLetterOrDigit(All[end]) || All[end] is '_' or '.' or '[')))
+        var continuesAsName = end < All.Length && (char.IsLetterOrDigit(All[end]) || All[end] is '_' or '.' or '[');
+        if (!All.AsSpan(At).StartsWith(word, StringComparison.OrdinalIgnoreCase) || continuesAsName)
         {
             return false;
         }
@@ -77,9 +79,12 @@ internal abstract class ConditionReader(string text)
     {
         Peek();
         var start = at ?? At;
-        return new FormatException(start >= All.Length
-            ? $"The condition ends where {what} is expected."
-            : $"At character {start + 1} of the condition, "
-                + $"'{Texts.Cut(All[start..], Math.Min(20, All.Length - start))}' stands where {what} is expected.");
+        if (start >= All.Length)
+        {
+            return new FormatException($"The condition ends where {what} is expected.");
+        }
+
+        var excerpt = Texts.Cut(All[start..], Math.Min(MaxExcerptLength, All.Length - start));
+        return new FormatException($"At character {start + 1} of the condition, '{excerpt}' stands where {what} is expected.");
     }
 }

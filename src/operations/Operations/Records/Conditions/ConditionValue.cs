@@ -26,12 +26,21 @@ internal sealed record ConditionValue(string Text, bool IsNumber = false, DateTi
         if (IsNumber || other.IsNumber)
         {
             // Compare numerically even if the record has the number as a string, as keys and Protobuf's 64-bit numbers often are.
-            return CompareNumbers(other) ?? (other.IsNumber ? null : string.CompareOrdinal(Text, other.Text));
+            if (CompareNumbers(other) is { } order)
+            {
+                return order;
+            }
+
+            return other.IsNumber ? null : string.CompareOrdinal(Text, other.Text);
         }
 
-        return (Time is not null || other.Time is not null) && AsTime() is { } time && other.AsTime() is { } otherTime
-            ? time.CompareTo(otherTime)
-            : string.CompareOrdinal(Text, other.Text);
+        var isEitherTime = Time is not null || other.Time is not null;
+        if (isEitherTime && AsTime() is { } time && other.AsTime() is { } otherTime)
+        {
+            return time.CompareTo(otherTime);
+        }
+
+        return string.CompareOrdinal(Text, other.Text);
     }
 
     /// <returns>For a timestamp, milliseconds since 1970, as fields often store it. Null if the value is not a number.</returns>
@@ -40,18 +49,31 @@ internal sealed record ConditionValue(string Text, bool IsNumber = false, DateTi
     public DateTimeOffset? AsTime() => Time ?? ReadTime(Text);
 
     /// <returns>Null where the text does not begin with a date.</returns>
-    public static DateTimeOffset? ReadTime(string text) =>
-        text.Length >= 10
-            && text[4] == '-'
-            && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
-            ? time
-            : null;
+    public static DateTimeOffset? ReadTime(string text)
+    {
+        var mayBeIsoDate = text.Length >= 10 && text[4] == '-';
+        if (mayBeIsoDate && DateTimeOffset.TryParse(text, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time))
+        {
+            return time;
+        }
 
-    private int? CompareNumbers(ConditionValue other) =>
-        // Doubles remain for infinities, and for numbers of thousands of digits.
-        AsNumber() is { } exact && other.AsNumber() is { } otherExact ? exact.Compare(otherExact)
-        : double.TryParse(Text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
-            && double.TryParse(other.Text, NumberStyles.Float, CultureInfo.InvariantCulture, out var otherNumber)
-            ? number.CompareTo(otherNumber)
-            : null;
+        return null;
+    }
+
+    private int? CompareNumbers(ConditionValue other)
+    {
+        if (AsNumber() is { } exact && other.AsNumber() is { } otherExact)
+        {
+            return exact.Compare(otherExact);
+        }
+
+        // Fall back to doubles for infinities, and for numbers of thousands of digits.
+        if (double.TryParse(Text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
+            && double.TryParse(other.Text, NumberStyles.Float, CultureInfo.InvariantCulture, out var otherNumber))
+        {
+            return number.CompareTo(otherNumber);
+        }
+
+        return null;
+    }
 }

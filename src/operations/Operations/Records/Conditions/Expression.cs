@@ -29,10 +29,15 @@ internal sealed record FieldPath(IReadOnlyList<PathStep> Steps) : Expression
 
 internal sealed record Arithmetic(string Operator, Expression Left, Expression Right) : Expression
 {
-    public override ConditionValue? Of(RecordValues record) =>
-        Left.Of(record)?.AsNumber() is { } left && Right.Of(record)?.AsNumber() is { } right && left.Compute(Operator, right) is { } result
-            ? ConditionValue.Of(result)
-            : null;
+    public override ConditionValue? Of(RecordValues record)
+    {
+        if (Left.Of(record)?.AsNumber() is not { } left || Right.Of(record)?.AsNumber() is not { } right)
+        {
+            return null;
+        }
+
+        return left.Compute(Operator, right) is { } result ? ConditionValue.Of(result) : null;
+    }
 }
 
 internal sealed record Call(Func<IReadOnlyList<ConditionValue?>, ConditionValue?> Function, IReadOnlyList<Expression> Arguments) : Expression
@@ -62,8 +67,14 @@ internal sealed record IsNull(Expression Value) : Test
 
 internal sealed record Comparison(Expression Left, string Operator, Expression Right) : Test
 {
-    protected override bool IsTrue(RecordValues record) =>
-        Left.Of(record) is { } left && Right.Of(record) is { } right && left.CompareTo(right) is { } sign && Operator switch
+    protected override bool IsTrue(RecordValues record)
+    {
+        if (Left.Of(record) is not { } left || Right.Of(record) is not { } right || left.CompareTo(right) is not { } sign)
+        {
+            return false;
+        }
+
+        return Operator switch
         {
             "=" => sign == 0,
             "!=" => sign != 0,
@@ -72,13 +83,22 @@ internal sealed record Comparison(Expression Left, string Operator, Expression R
             ">" => sign > 0,
             _ => sign >= 0,
         };
+    }
 }
 
 /// <param name="Value">Is compared with each of the others.</param>
 internal sealed record In(Expression Value, IReadOnlyList<Expression> Others, bool IsWanted) : Test
 {
-    protected override bool IsTrue(RecordValues record) =>
-        Value.Of(record) is { } value && Others.Any(other => other.Of(record) is { } one && value.CompareTo(one) == 0) == IsWanted;
+    protected override bool IsTrue(RecordValues record)
+    {
+        if (Value.Of(record) is not { } value)
+        {
+            return false;
+        }
+
+        var isListed = Others.Any(other => other.Of(record) is { } candidate && value.CompareTo(candidate) == 0);
+        return isListed == IsWanted;
+    }
 }
 
 internal sealed record Contains(Expression Text, Expression Part, bool IsWanted) : Test
@@ -96,26 +116,28 @@ internal sealed record Like(Expression Text, Expression Pattern, bool IsWanted) 
     /// <summary>Backtracks only to the last <c>%</c>, so that the time never exceeds the product of both lengths.</summary>
     private static bool Matches(string text, string pattern)
     {
-        var at = 0;
-        var next = 0;
-        var star = -1;
-        var tried = 0;
-        while (at < text.Length)
+        var textIndex = 0;
+        var patternIndex = 0;
+        var lastWildcard = -1;
+        var retryIndex = 0;
+        while (textIndex < text.Length)
         {
-            if (next < pattern.Length && pattern[next] == '%')
+            if (patternIndex < pattern.Length && pattern[patternIndex] == '%')
             {
-                star = next++;
-                tried = at;
+                lastWildcard = patternIndex;
+                patternIndex++;
+                retryIndex = textIndex;
             }
-            else if (next < pattern.Length && (pattern[next] == '_' || pattern[next] == text[at]))
+            else if (patternIndex < pattern.Length && (pattern[patternIndex] == '_' || pattern[patternIndex] == text[textIndex]))
             {
-                at = at + 1;
-                next = next + 1;
+                textIndex++;
+                patternIndex++;
             }
-            else if (star >= 0)
+            else if (lastWildcard >= 0)
             {
-                at = ++tried;
-                next = star + 1;
+                retryIndex++;
+                textIndex = retryIndex;
+                patternIndex = lastWildcard + 1;
             }
             else
             {
@@ -123,6 +145,6 @@ internal sealed record Like(Expression Text, Expression Pattern, bool IsWanted) 
             }
         }
 
-        return pattern.AsSpan(next).TrimStart('%').IsEmpty;
+        return pattern.AsSpan(patternIndex).TrimStart('%').IsEmpty;
     }
 }

@@ -49,7 +49,8 @@ internal sealed class RecordValues(ShownRecord record) : IDisposable
 
         if (!_documents.TryGetValue(part, out var document))
         {
-            _documents[part] = document = part.IsJson ? part.ParseJson() : null;
+            document = part.IsJson ? part.ParseJson() : null;
+            _documents[part] = document;
         }
 
         if (document is null)

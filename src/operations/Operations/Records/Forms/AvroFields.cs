@@ -24,33 +24,49 @@ internal static class AvroFields
             AvroKind.Union => FieldKind.Union,
             _ => FieldKind.Text,
         };
-        return new SchemaField(name, kind, logical ?? type.Name?.Name ?? type.KindName, () => type.Kind switch
-        {
-            AvroKind.Record => [.. type.Fields.Select(avroField => Of(avroField.Name, avroField.Type, avroField))],
-            AvroKind.Union => [.. type.Parts.Select(part => Of("", part, branch: part.BranchName))],
-            AvroKind.Array or AvroKind.Map => [Of("", type.Parts[0])],
-            _ => [],
-        })
+        var defaultJson = field?.Default is { } value ? JsonSchema.TextOf(value) : null;
+        return new SchemaField(name, kind, logical ?? type.Name?.Name ?? type.KindName, () => CreateParts(type))
         {
             Description = field?.Doc ?? type.Doc,
-            Default = field?.Default is { } value ? JsonSchema.TextOf(value) : null,
+            Default = defaultJson,
             Choices = type.Symbols,
             Branch = type.Kind == AvroKind.Null ? null : branch,
-            Convert = type.Kind switch
-            {
-                AvroKind.Int or AvroKind.Long when logical is not null => text => NumberOf(text.Trim(), type),
-                AvroKind.Bytes or AvroKind.Fixed when logical == "decimal" => text => Quote(AvroLogicalText.ParseDecimal(type, text.Trim())),
-                AvroKind.Bytes or AvroKind.Fixed => text => Quote(Encoding.UTF8.GetBytes(text)),
-                _ => null,
-            },
+            Convert = ChooseConverter(type),
         };
     }
 
+    private static IReadOnlyList<SchemaField> CreateParts(AvroType type) => type.Kind switch
+    {
+        AvroKind.Record => [.. type.Fields.Select(avroField => Of(avroField.Name, avroField.Type, avroField))],
+        AvroKind.Union => [.. type.Parts.Select(part => Of("", part, branch: part.BranchName))],
+        AvroKind.Array or AvroKind.Map => [Of("", type.Parts[0])],
+        _ => [],
+    };
+
+    private static Func<string, string>? ChooseConverter(AvroType type) => type.Kind switch
+    {
+        AvroKind.Int or AvroKind.Long when type.LogicalType is not null => text => NumberOf(text.Trim(), type),
+        AvroKind.Bytes or AvroKind.Fixed when type.LogicalType == "decimal" =>
+            text => Quote(AvroLogicalText.ParseDecimal(type, text.Trim())),
+        AvroKind.Bytes or AvroKind.Fixed => text => Quote(Encoding.UTF8.GetBytes(text)),
+        _ => null,
+    };
+
     /// <summary>Converts a date or time to Avro's number for the logical type. A plain number stays unchanged.</summary>
-    private static string NumberOf(string text, AvroType type) =>
-        (long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number
-            : text.Length > 0 ? AvroLogicalText.ParseNumber(type, text)
-            : throw new FormatException("A date or time is missing.")).ToString(CultureInfo.InvariantCulture);
+    private static string NumberOf(string text, AvroType type)
+    {
+        if (text.Length == 0)
+        {
+            throw new FormatException("A date or time is missing.");
+        }
+
+        if (!long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number))
+        {
+            number = AvroLogicalText.ParseNumber(type, text);
+        }
+
+        return number.ToString(CultureInfo.InvariantCulture);
+    }
 
     private static string Quote(byte[] bytes) => $"\"{JsonEncodedText.Encode(Encoding.Latin1.GetString(bytes))}\"";
 }

@@ -32,7 +32,8 @@ public sealed class FormValue
             FieldKind.Choice when !field.IsOptional => field.Choices.FirstOrDefault() ?? "",
             _ => ""
         };
-        if (field.Kind == FieldKind.Object && !field.IsOptional && opened.Count < MaxOpened && depth < MaxDepth)
+        var isWithinLimits = opened.Count < MaxOpened && depth < MaxDepth;
+        if (field.Kind == FieldKind.Object && !field.IsOptional && isWithinLimits)
         {
             Open();
         }
@@ -68,7 +69,8 @@ public sealed class FormValue
         {
             if (field != value)
             {
-                (field, _chosen) = (value, null);
+                field = value;
+                _chosen = null;
             }
         }
     }
@@ -116,23 +118,23 @@ public sealed class FormValue
                 return true;
             case FieldKind.Object:
                 json.WriteStartObject();
-                var isRead = true;
+                var isValid = true;
                 foreach (var part in Parts.Where(part => !part.IsOmitted))
                 {
                     json.WritePropertyName(part.Field.Name);
-                    isRead &= part.TryWrite(json, $"{place}/{part.Field.Name}", places);
+                    isValid &= part.TryWrite(json, $"{place}/{part.Field.Name}", places);
                 }
 
                 json.WriteEndObject();
-                return isRead;
+                return isValid;
             case FieldKind.List or FieldKind.Map:
                 return TryWriteItems(json, place, places);
             case FieldKind.Union when Chosen.Field.Branch is { } branch:
                 json.WriteStartObject();
                 json.WritePropertyName(branch);
-                var isChosenRead = Chosen.TryWrite(json, $"{place}/{branch}", places);
+                var isChosenValid = Chosen.TryWrite(json, $"{place}/{branch}", places);
                 json.WriteEndObject();
-                return isChosenRead;
+                return isChosenValid;
             case FieldKind.Union:
                 return Chosen.TryWrite(json, place, places);
             default:
@@ -155,7 +157,7 @@ public sealed class FormValue
     private bool TryWriteItems(Utf8JsonWriter json, string place, Dictionary<string, FormValue> places)
     {
         var isMap = Field.Kind == FieldKind.Map;
-        var isRead = true;
+        var isValid = true;
         var index = 0;
         if (isMap)
         {
@@ -173,7 +175,8 @@ public sealed class FormValue
                 json.WritePropertyName(part.Name);
             }
 
-            isRead &= part.TryWrite(json, $"{place}/{(isMap ? part.Name : index.ToString(CultureInfo.InvariantCulture))}", places);
+            var segment = isMap ? part.Name : index.ToString(CultureInfo.InvariantCulture);
+            isValid &= part.TryWrite(json, $"{place}/{segment}", places);
             index++;
         }
 
@@ -186,7 +189,7 @@ public sealed class FormValue
             json.WriteEndArray();
         }
 
-        return isRead;
+        return isValid;
     }
 
     private bool TryWriteText(Utf8JsonWriter json)
@@ -204,16 +207,14 @@ public sealed class FormValue
                     break;
                 case FieldKind.DecimalNumber
                     when double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) && double.IsFinite(number):
-                    json.WriteRawValue(
-                        decimal.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var exact)
-                            ? exact.ToString(CultureInfo.InvariantCulture)
-                            : number.ToString("R", CultureInfo.InvariantCulture));
+                    json.WriteRawValue(FormatDecimal(text, number));
                     break;
-                case FieldKind.WholeNumber or FieldKind.DecimalNumber:
-                    throw new FormatException(
-                        text.Length == 0
-                            ? "A number is missing."
-                            : $"'{text}' is no {(Field.Kind == FieldKind.WholeNumber ? "whole number" : "number")}.");
+                case FieldKind.WholeNumber or FieldKind.DecimalNumber when text.Length == 0:
+                    throw new FormatException("A number is missing.");
+                case FieldKind.WholeNumber:
+                    throw new FormatException($"'{text}' is no whole number.");
+                case FieldKind.DecimalNumber:
+                    throw new FormatException($"'{text}' is no number.");
                 case FieldKind.YesNo:
                     json.WriteBooleanValue(text == "true");
                     break;
@@ -237,6 +238,16 @@ public sealed class FormValue
             json.WriteNullValue();
             return false;
         }
+    }
+
+    private static string FormatDecimal(string text, double approximation)
+    {
+        if (decimal.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var exact))
+        {
+            return exact.ToString(CultureInfo.InvariantCulture);
+        }
+
+        return approximation.ToString("R", CultureInfo.InvariantCulture);
     }
 
     private void Open()
@@ -287,7 +298,12 @@ public sealed class FormValue
             case FieldKind.Null:
                 break;
             default:
-                Text = json.ValueKind == JsonValueKind.String ? json.GetString()! : json.ValueKind == JsonValueKind.Null ? "" : json.GetRawText();
+                Text = json.ValueKind switch
+                {
+                    JsonValueKind.String => json.GetString()!,
+                    JsonValueKind.Null => "",
+                    _ => json.GetRawText(),
+                };
                 break;
         }
     }

@@ -9,18 +9,20 @@ internal static class JsonSchemaFields
     {
         // A schema may combine several constraints, such as a type and an enum, or properties and a condition. The most
         // specific one decides the field.
-        var all = node.Kind == JsonSchemaKind.AllOf ? node.Parts : [node];
-        var main = all.FirstOrDefault(schemaNode => schemaNode.Kind is JsonSchemaKind.Enum or JsonSchemaKind.Const)
-            ?? all.FirstOrDefault(schemaNode => schemaNode.Kind == JsonSchemaKind.Object)
-            ?? all.FirstOrDefault(schemaNode => schemaNode.Kind is not (JsonSchemaKind.Any or JsonSchemaKind.Not or JsonSchemaKind.Conditional))
+        var constraints = node.Kind == JsonSchemaKind.AllOf ? node.Parts : [node];
+        var main = constraints.FirstOrDefault(schemaNode => schemaNode.Kind is JsonSchemaKind.Enum or JsonSchemaKind.Const)
+            ?? constraints.FirstOrDefault(schemaNode => schemaNode.Kind == JsonSchemaKind.Object)
+            ?? constraints.FirstOrDefault(schemaNode => schemaNode.Kind is not (JsonSchemaKind.Any or JsonSchemaKind.Not or JsonSchemaKind.Conditional))
             ?? node;
         var json = main.Json;
         var (kind, parts) = KindOf(main);
+        var defaultValue = node.Json["default"] ?? json["default"];
+        var defaultJson = defaultValue is { } value ? JsonSchema.TextOf(value) : null;
         return new SchemaField(name, kind, json.TextOf("format") ?? json.TextOf("title") ?? NameOf(main), parts)
         {
             IsOptional = isOptional,
             Description = node.Json.TextOf("description") ?? json.TextOf("description"),
-            Default = (node.Json["default"] ?? json["default"]) is { } value ? JsonSchema.TextOf(value) : null,
+            Default = defaultJson,
             Choices = kind == FieldKind.Choice ? [.. json["enum"]!.Items.Select(item => item.Text)] : [],
         };
     }

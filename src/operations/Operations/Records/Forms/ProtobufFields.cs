@@ -30,9 +30,12 @@ internal static class ProtobufFields
             return new SchemaField(field.Name, FieldKind.Map, "map", () => [OfOne("", value, isOptional: false)]) { IsOptional = true };
         }
 
-        return field.IsRepeated
-            ? new SchemaField(field.Name, FieldKind.List, "repeated", () => [OfOne("", field, isOptional: false)]) { IsOptional = true }
-            : OfOne(field.Name, field, !field.IsRequired);
+        if (field.IsRepeated)
+        {
+            return new SchemaField(field.Name, FieldKind.List, "repeated", () => [OfOne("", field, isOptional: false)]) { IsOptional = true };
+        }
+
+        return OfOne(field.Name, field, !field.IsRequired);
     }
 
     private static SchemaField OfOne(string name, ProtoFieldShape field, bool isOptional)
@@ -40,9 +43,12 @@ internal static class ProtobufFields
         var description = field.OneOf >= 0 ? $"Only one field of oneof {field.OneOf + 1} may have a value." : null;
         if (field.IsMessage)
         {
-            return field.Message is { } message
-                ? OfMessage(name, message, isOptional, description)
-                : new SchemaField(name, FieldKind.Json, "message") { IsOptional = isOptional, Description = description };
+            if (field.Message is { } message)
+            {
+                return OfMessage(name, message, isOptional, description);
+            }
+
+            return new SchemaField(name, FieldKind.Json, "message") { IsOptional = isOptional, Description = description };
         }
 
         var kind = field.Kind switch
@@ -53,8 +59,12 @@ internal static class ProtobufFields
             ProtoKind.String or ProtoKind.Bytes => FieldKind.Text,
             _ => FieldKind.WholeNumber,
         };
-        return new SchemaField(
-            name, kind, field.Kind == ProtoKind.Bytes ? "bytes in base64" : field.Enum?.Name ?? field.Kind.ToString().ToLowerInvariant())
+        var typeName = field.Kind switch
+        {
+            ProtoKind.Bytes => "bytes in base64",
+            _ => field.Enum?.Name ?? field.Kind.ToString().ToLowerInvariant(),
+        };
+        return new SchemaField(name, kind, typeName)
         {
             IsOptional = isOptional,
             Description = description,

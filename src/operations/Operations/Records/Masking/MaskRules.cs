@@ -19,11 +19,15 @@ public sealed partial class MaskRules
         Tags = new HashSet<string>(tags, StringComparer.OrdinalIgnoreCase);
         foreach (var rule in fields)
         {
-            // A rule that can match nothing would leave its field open in silence.
-            _fields.Add(Rule().Match(rule) is { Success: true, Groups: var parts }
-                ? (parts["topics"].Value, new FieldRule(parts["field"].Value))
-                : throw new FormatException(
-                    $"'{rule}' is no rule. Write TOPIC:FIELD, such as orders*:card.number. A field has no * and no [], and counts at any depth."));
+            // A rule that can match nothing would silently leave its field unmasked.
+            var match = Rule().Match(rule);
+            if (!match.Success)
+            {
+                throw new FormatException(
+                    $"'{rule}' is no rule. Write TOPIC:FIELD, such as orders*:card.number. A field has no * and no [], and counts at any depth.");
+            }
+
+            _fields.Add((match.Groups["topics"].Value, new FieldRule(match.Groups["field"].Value)));
         }
     }
 

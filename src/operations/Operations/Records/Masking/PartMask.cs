@@ -37,7 +37,8 @@ internal sealed class PartMask(string name, List<FieldRule> fields, HashSet<stri
             return Hide(part, NoFields);
         }
 
-        SchemaShape[] schemas = [.. new[] { part.Shape, _newest.GetOrAdd(part.Shape?.Message ?? "", NewestOf) }.OfType<SchemaShape>().Where(HasTags)];
+        var newestShape = _newest.GetOrAdd(part.Shape?.Message ?? "", NewestOf);
+        SchemaShape[] schemas = [.. new[] { part.Shape, newestShape }.OfType<SchemaShape>().Where(HasTags)];
         if (schemas.Length == 0 && fields.Count == 0)
         {
             return null;
@@ -45,10 +46,14 @@ internal sealed class PartMask(string name, List<FieldRule> fields, HashSet<stri
 
         if (!part.IsJson)
         {
-            // A rule that only names a field does not mean a key that is one text or number.
-            var isPlainKey = name == "key" && schemas.Length == 0 && part.Format != PartFormat.Hex
-                && fields.TrueForAll(rule => rule.Part is null && !rule.MayBeIn(part.Text));
-            return isPlainKey ? null : Hide(part, NoFields);
+            // A rule that only names a field does not apply to a key that is a single string or number.
+            var isScalarKey = name == "key" && schemas.Length == 0 && part.Format != PartFormat.Hex;
+            if (isScalarKey && fields.TrueForAll(rule => rule.Part is null && !rule.MayBeIn(part.Text)))
+            {
+                return null;
+            }
+
+            return Hide(part, NoFields);
         }
 
         using var json = part.ParseJson();
@@ -60,11 +65,16 @@ internal sealed class PartMask(string name, List<FieldRule> fields, HashSet<stri
     private static ShownPart Hide(ShownPart part, string? reason) =>
         part with { Format = PartFormat.Text, Text = MaskRules.Sign, Window = null, Problem = reason, IsMasked = true };
 
-    private SchemaShape? NewestOf(string message) => newest switch
+    private SchemaShape? NewestOf(string message)
     {
-        null or { Schema: ProtobufSchema { MessageNames: [] } } => null,
-        _ => new SchemaShape(newest, message.Length > 0 ? (newest.Schema as ProtobufSchema)?.Shapes.Find(message) : null),
-    };
+        if (newest is null or { Schema: ProtobufSchema { MessageNames: [] } })
+        {
+            return null;
+        }
+
+        var messageShape = message.Length > 0 ? (newest.Schema as ProtobufSchema)?.Shapes.Find(message) : null;
+        return new SchemaShape(newest, messageShape);
+    }
 
     private bool HasTags(SchemaShape schema) => tags.Count > 0 && (schema.HasAny || tags.Overlaps(schema.Tags));
 
@@ -84,6 +94,14 @@ internal sealed class PartMask(string name, List<FieldRule> fields, HashSet<stri
         return fields.Exists(rule => rule.Names(path) || rule.MayBeIn(text));
     }
 
-    private string PathOf(JsonLocation place) =>
-        place.Parent is null ? $".{name}" : place.Name is null ? PathOf(place.Parent) : $"{PathOf(place.Parent)}.{FieldRule.Plain(place.Name)}";
+    private string PathOf(JsonLocation place)
+    {
+        if (place.Parent is null)
+        {
+            return $".{name}";
+        }
+
+        var parentPath = PathOf(place.Parent);
+        return place.Name is null ? parentPath : $"{parentPath}.{FieldRule.Plain(place.Name)}";
+    }
 }

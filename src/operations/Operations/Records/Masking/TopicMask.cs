@@ -19,11 +19,13 @@ internal sealed class TopicMask(PartMask key, PartMask value, List<FieldRule> he
     public static async Task<TopicMask> LoadAsync(string topic, MaskRules rules, ISchemaRegistry? registry, CancellationToken cancellation)
     {
         var fields = rules.FieldsOf(topic);
-        return new TopicMask(await PartAsync("key").ConfigureAwait(false), await PartAsync("value").ConfigureAwait(false), FieldsOf("headers"));
+        var keyMask = await LoadPartMaskAsync("key").ConfigureAwait(false);
+        var valueMask = await LoadPartMaskAsync("value").ConfigureAwait(false);
+        return new TopicMask(keyMask, valueMask, GetPartRules("headers"));
 
-        List<FieldRule> FieldsOf(string part) => fields.FindAll(field => (field.Part ?? part) == part);
+        List<FieldRule> GetPartRules(string part) => fields.FindAll(field => (field.Part ?? part) == part);
 
-        async Task<PartMask> PartAsync(string part)
+        async Task<PartMask> LoadPartMaskAsync(string part)
         {
             const string unknown = "All is masked, because the tags of the topic's schema cannot be read";
             if (rules.Tags.Count > 0 && registry is null)
@@ -34,10 +36,13 @@ internal sealed class TopicMask(PartMask key, PartMask value, List<FieldRule> he
             try
             {
                 // A tag that is added makes a new version of the schema, and is meant for the records of older versions too.
-                var newest = rules.Tags.Count == 0
-                    ? null
-                    : await RecordWriter.FindSchemaAsync(registry, topic, part == "key", cancellation).ConfigureAwait(false);
-                return new PartMask(part, FieldsOf(part), rules.Tags, newest, null);
+                RegisteredSchema? newest = null;
+                if (rules.Tags.Count > 0)
+                {
+                    newest = await RecordWriter.FindSchemaAsync(registry, topic, part == "key", cancellation).ConfigureAwait(false);
+                }
+
+                return new PartMask(part, GetPartRules(part), rules.Tags, newest, null);
             }
             catch (Exception e) when (e is RegistryException or InvalidSchemaException)
             {
@@ -46,8 +51,10 @@ internal sealed class TopicMask(PartMask key, PartMask value, List<FieldRule> he
         }
     }
 
-    public ShownHeader Apply(ShownHeader header) =>
-        headers.Exists(rule => rule.IsWhole || rule.Names($".headers.{FieldRule.Plain(header.Name)}") || rule.MayBeIn(header.Value ?? ""))
-            ? header with { Value = MaskRules.Sign }
-            : header;
+    public ShownHeader Apply(ShownHeader header)
+    {
+        var isMasked = headers.Exists(rule =>
+            rule.IsWhole || rule.Names($".headers.{FieldRule.Plain(header.Name)}") || rule.MayBeIn(header.Value ?? ""));
+        return isMasked ? header with { Value = MaskRules.Sign } : header;
+    }
 }
