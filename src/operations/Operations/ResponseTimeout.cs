@@ -16,11 +16,11 @@ internal static class ResponseTimeout
     public static async Task<T?> OrNullAsync<T>(Func<CancellationToken, Task<T?>> request, TimeSpan timeout, CancellationToken cancellation)
         where T : class
     {
-        using var within = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        within.CancelAfter(timeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(timeout);
         try
         {
-            return await request(within.Token).ConfigureAwait(false);
+            return await request(deadline.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {

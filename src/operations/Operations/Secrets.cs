@@ -17,9 +17,15 @@ public sealed class Secrets
     /// <param name="json">The rule set or the metadata; null for none.</param>
     public static IEnumerable<string> InSchemaPart(string? json)
     {
-        var part = (json is null ? null : JsonNode.Parse(json)) as JsonObject ?? [];
+        if (json is null || JsonNode.Parse(json) is not JsonObject part)
+        {
+            return [];
+        }
+
         var declared = (part["sensitive"] as JsonArray ?? []).Select(name => name?.ToString()).ToList();
-        return part.SelectMany(list => list.Value as JsonArray ?? []).Select(rule => (rule as JsonObject)?["params"]).Append(part["properties"])
+        var rules = part.SelectMany(list => list.Value as JsonArray ?? []);
+        var ruleParameters = rules.Select(rule => (rule as JsonObject)?["params"]);
+        return ruleParameters.Append(part["properties"])
             .SelectMany(settings => settings as JsonObject ?? [])
             .Where(pair => pair.Value is not null && IsSecret(pair.Key, pair.Value.ToString(), declared.Contains(pair.Key)))
             .Select(pair => pair.Value!.ToString());

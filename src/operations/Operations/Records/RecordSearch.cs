@@ -10,7 +10,7 @@ internal sealed record SearchBounds(Dictionary<int, (long From, long To)> Ranges
 
 /// <summary>One search: reads growing ranges of all partitions, and merges what it finds by time.</summary>
 internal sealed class RecordSearch(
-    RecordQuery query, SearchBounds bounds, WindowReader windows, RecordDecoder decoder, IProgress<SearchProgress>? progress, MemoryReservation? held)
+    RecordQuery query, SearchBounds bounds, WindowReader windows, RecordDecoder decoder, IProgress<SearchProgress>? progress, MemoryReservation? memory)
 {
     /// <summary>The estimated size of the ranges that are read in one go.</summary>
     private const int StretchBytes = 32 << 20;
@@ -24,7 +24,7 @@ internal sealed class RecordSearch(
     private const long DecodingBytesPerByte = 8;
 
     private readonly Dictionary<int, PartitionSearch> _partitions =
-        bounds.Ranges.ToDictionary(range => range.Key, range => new PartitionSearch(range.Key, range.Value.From, range.Value.To, query, held));
+        bounds.Ranges.ToDictionary(range => range.Key, range => new PartitionSearch(range.Key, range.Value.From, range.Value.To, query, memory));
 
     private readonly long _offsets = bounds.Ranges.Values.Sum(range => range.To - range.From);
     private readonly long _since = Stopwatch.GetTimestamp();
@@ -38,7 +38,7 @@ internal sealed class RecordSearch(
 
     public async Task<RecordPage> RunAsync(CancellationToken cancellation, CancellationToken stop)
     {
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, stop);
+        using var cancelOrStop = CancellationTokenSource.CreateLinkedTokenSource(cancellation, stop);
         try
         {
             while (!HasEnough && Choose(_partitions.Values) is { } next)
@@ -49,7 +49,7 @@ internal sealed class RecordSearch(
                 }
                 else
                 {
-                    await ReadAsync(either.Token).ConfigureAwait(ServiceThreads.IsCurrent);
+                    await ReadAsync(cancelOrStop.Token).ConfigureAwait(ServiceThreads.IsCurrent);
                 }
             }
         }
@@ -67,19 +67,33 @@ internal sealed class RecordSearch(
             }
         }
 
-        var end = Choose(_partitions.Values) is null ? SearchEnd.Complete : HasEnough ? SearchEnd.Enough : SearchEnd.Stopped;
-        return new RecordPage(State(_found), end, _partitions.ToDictionary(partition => partition.Key, partition => partition.Value.Next),
-            bounds.Unavailable, bounds.Guess);
+        var nextOffsets = _partitions.ToDictionary(partition => partition.Key, partition => partition.Value.Next);
+        return new RecordPage(State(_found), GetEndReason(), nextOffsets, bounds.Unavailable, bounds.Guess);
+    }
+
+    private SearchEnd GetEndReason()
+    {
+        if (Choose(_partitions.Values) is null)
+        {
+            return SearchEnd.Complete;
+        }
+
+        return HasEnough ? SearchEnd.Enough : SearchEnd.Stopped;
     }
 
     /// <summary>Reads the next range of all partitions that have no found record.</summary>
     private Task ReadAsync(CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
-        var empty = _partitions.Values.Where(partition => !partition.HasFound && !partition.IsSearched).ToList();
-        var firstSize = Math.Min((FirstRecords / _partitions.Count) + 1, query.Filter.IsEmpty ? query.MaxRecords : int.MaxValue);
+        var partitionsToRead = _partitions.Values.Where(partition => !partition.HasFound && !partition.IsSearched).ToList();
+        var firstSize = (FirstRecords / _partitions.Count) + 1;
+        if (query.Filter.IsEmpty)
+        {
+            firstSize = Math.Min(firstSize, query.MaxRecords);
+        }
+
         return windows.ReadAsync(
-            empty.ToDictionary(search => search.Partition, search => search.Advance(firstSize, StretchBytes / empty.Count)),
+            partitionsToRead.ToDictionary(search => search.Partition, search => search.Advance(firstSize, StretchBytes / partitionsToRead.Count)),
             raw => AddAsync(raw, cancellation),
             partition => _partitions[partition].Complete(),
             cancellation);
@@ -88,9 +102,9 @@ internal sealed class RecordSearch(
     private async ValueTask<bool> AddAsync(RawRecord raw, CancellationToken cancellation)
     {
         var decodingBytes = DecodingBytesPerByte * ((raw.Record.Key?.Length ?? 0) + (raw.Record.Value?.Length ?? 0));
-        held?.Grow(decodingBytes);
+        memory?.Grow(decodingBytes);
         var record = await decoder.DecodeAsync(raw, query.KeyFormat, query.ValueFormat, cancellation).ConfigureAwait(ServiceThreads.IsCurrent);
-        held?.Shrink(decodingBytes);
+        memory?.Shrink(decodingBytes);
         _records++;
         _bytes += record.Bytes;
         var wantsMore = _partitions[record.Partition].Add(record);
@@ -109,9 +123,12 @@ internal sealed class RecordSearch(
         _foundBytes += _found[^1].Bytes;
     }
 
-    private SearchProgress State(IReadOnlyList<ShownRecord> found) => new(
-        _records, _bytes, 1 - ((double)_partitions.Values.Sum(partition => partition.Left) / Math.Max(1, _offsets)),
-        Stopwatch.GetElapsedTime(_since), found);
+    private SearchProgress State(IReadOnlyList<ShownRecord> found)
+    {
+        var offsetsLeft = _partitions.Values.Sum(partition => partition.Left);
+        var searchedShare = 1 - ((double)offsetsLeft / Math.Max(1, _offsets));
+        return new(_records, _bytes, searchedShare, Stopwatch.GetElapsedTime(_since), found);
+    }
 
     /// <summary>Chooses the next partition in time order. It either has a found record, or must be searched first.</summary>
     private PartitionSearch? Choose(IEnumerable<PartitionSearch> searches)
@@ -124,7 +141,7 @@ internal sealed class RecordSearch(
                 return search;
             }
 
-            if (chosen is null || (query.Start == RecordStart.Newest ? time > chosen.Time : time < chosen.Time))
+            if (chosen is null || ComesBefore(time, chosen.Time))
             {
                 chosen = search;
             }
@@ -132,4 +149,7 @@ internal sealed class RecordSearch(
 
         return chosen;
     }
+
+    private bool ComesBefore(DateTimeOffset time, DateTimeOffset? other) =>
+        query.Start == RecordStart.Newest ? time > other : time < other;
 }

@@ -47,10 +47,10 @@ public sealed class RecordTail : IAsyncDisposable
         for (var waited = TimeSpan.Zero; waited < MaxWait; waited += Pause)
         {
             var ends = await _reader.EndsAsync(_query.Topic, _positions.Keys, cancellation).ConfigureAwait(false);
-            var news = ends.Where(end => end.Value > _positions[end.Key]).ToDictionary();
-            if (news.Count > 0)
+            var advancedEnds = ends.Where(end => end.Value > _positions[end.Key]).ToDictionary();
+            if (advancedEnds.Count > 0)
             {
-                return await _reader.Scheduler.Run(() => ReadAsync(news, cancellation), cancellation).ConfigureAwait(false);
+                return await _reader.Scheduler.Run(() => ReadAsync(advancedEnds, cancellation), cancellation).ConfigureAwait(false);
             }
 
             await Task.Delay(Pause, cancellation).ConfigureAwait(false);
@@ -64,7 +64,8 @@ public sealed class RecordTail : IAsyncDisposable
     private async Task<TailStep> ReadAsync(Dictionary<int, long> ends, CancellationToken cancellation)
     {
         // Read the newest records, and share the budget equally among the partitions that have new ones.
-        var budget = Math.Min(_query.MaxRecords * (_query.Filter.IsEmpty ? 1L : FilteredForOne), (long)(MaxStepBytes / _recordBytes));
+        var readsPerMatch = _query.Filter.IsEmpty ? 1L : FilteredForOne;
+        var budget = Math.Min(_query.MaxRecords * readsPerMatch, (long)(MaxStepBytes / _recordBytes));
         var share = Math.Max(1, budget / ends.Count);
         var records = new List<ShownRecord>();
         var searched = 0L;

@@ -65,21 +65,9 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
                 }
 
             case PartFormat.Integer:
-                var integer = new byte[sizeof(long)];
-                BinaryPrimitives.WriteInt64BigEndian(
-                    integer,
-                    long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var whole)
-                        ? whole
-                        : throw new FormatException($"'{text}' is no whole number of 64 bits."));
-                return integer;
+                return EncodeInteger(text);
             case PartFormat.Decimal:
-                var number = new byte[sizeof(double)];
-                BinaryPrimitives.WriteDoubleBigEndian(
-                    number,
-                    double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var real)
-                        ? real
-                        : throw new FormatException($"'{text}' is no number."));
-                return number;
+                return EncodeDouble(text);
             case PartFormat.Hex:
                 return Convert.FromHexString(text.Trim());
             case PartFormat.Base64:
@@ -116,8 +104,7 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
         }
         catch (FormatException e)
         {
-            var colon = e.Message.IndexOf(": ", StringComparison.Ordinal);
-            var (place, problem) = colon > 0 && e.Message[0] == '/' ? (e.Message[..colon].TrimEnd('/'), e.Message[(colon + 2)..]) : ("", e.Message);
+            var (place, problem) = SplitCodecError(e.Message);
             while (!places.ContainsKey(place))
             {
                 // The error is inside a value that the form shows as one field. Try its parent.
@@ -156,6 +143,42 @@ public sealed class RecordWriter(MilenaClient client, ISchemaRegistry? registry)
 
     /// <exception cref="ClientException">A record was refused.</exception>
     public Task FlushAsync(CancellationToken cancellation = default) => client.Producer.FlushAsync(cancellation);
+
+    /// <summary>Splits <c>/path: problem</c>. A message without a path is about the whole value.</summary>
+    private static (string Place, string Problem) SplitCodecError(string message)
+    {
+        var colon = message.IndexOf(": ", StringComparison.Ordinal);
+        if (colon <= 0 || message[0] != '/')
+        {
+            return ("", message);
+        }
+
+        return (message[..colon].TrimEnd('/'), message[(colon + 2)..]);
+    }
+
+    private static byte[] EncodeInteger(string text)
+    {
+        if (!long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number))
+        {
+            throw new FormatException($"'{text}' is no whole number of 64 bits.");
+        }
+
+        var bytes = new byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(bytes, number);
+        return bytes;
+    }
+
+    private static byte[] EncodeDouble(string text)
+    {
+        if (!double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
+        {
+            throw new FormatException($"'{text}' is no number.");
+        }
+
+        var bytes = new byte[sizeof(double)];
+        BinaryPrimitives.WriteDoubleBigEndian(bytes, number);
+        return bytes;
+    }
 
     private static byte[] Encode(JsonElement json, RegisteredSchema schema, bool isShown)
     {

@@ -49,10 +49,20 @@ public sealed record ShownRecord(
     /// <summary>Whether a text was cut.</summary>
     public bool IsCut => Key is { IsCut: true } || Value is { IsCut: true } || Headers.Any(header => header.IsCut);
 
-    internal ShownRecord Cut(int length) =>
-        length == int.MaxValue
-            ? this
-            : this with { Key = Key?.Cut(length), Value = Value?.Cut(length), Headers = [.. Headers.Select(header => header.Cut(length))] };
+    internal ShownRecord Cut(int length)
+    {
+        if (length == int.MaxValue)
+        {
+            return this;
+        }
+
+        return this with
+        {
+            Key = Key?.Cut(length),
+            Value = Value?.Cut(length),
+            Headers = [.. Headers.Select(header => header.Cut(length))],
+        };
+    }
 }
 
 /// <summary>A key or value.</summary>
@@ -113,7 +123,11 @@ internal static partial class Texts
         [.. Enumerable.Range(0, 32).Append(127).Select(number => (byte)number).Except("\t\n\r"u8.ToArray())]);
 
     /// <summary>The first characters, without splitting a surrogate pair.</summary>
-    public static string Cut(string text, int length) => text[..(length > 0 && char.IsHighSurrogate(text[length - 1]) ? length - 1 : length)];
+    public static string Cut(string text, int length)
+    {
+        var splitsPair = length > 0 && char.IsHighSurrogate(text[length - 1]);
+        return splitsPair ? text[..(length - 1)] : text[..length];
+    }
 
     /// <summary>Decodes UTF-8; null if the bytes are not readable text. Terminal colour codes are allowed, because logs have them.</summary>
     public static string? Read(ReadOnlySpan<byte> bytes) => !HasControls(bytes) && Utf8.IsValid(bytes) ? Encoding.UTF8.GetString(bytes) : null;
@@ -127,7 +141,7 @@ internal static partial class Texts
 
     private static bool HasControls(ReadOnlySpan<byte> bytes)
     {
-        while (bytes.IndexOfAny(Controls) is var at and >= 0)
+        for (var at = bytes.IndexOfAny(Controls); at >= 0; at = bytes.IndexOfAny(Controls))
         {
             if (!bytes[at..].StartsWith("\e["u8))
             {

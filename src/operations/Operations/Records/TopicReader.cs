@@ -34,14 +34,18 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
         RecordPage page;
         await using (var windows = new WindowReader(client, query.Topic, bounds.Ranges.Count))
         {
-            using var held = Memory?.Open("The search");
-            var search = new RecordSearch(query, bounds, windows, _decoder, progress, held);
+            using var reservation = Memory?.Open("The search");
+            var search = new RecordSearch(query, bounds, windows, _decoder, progress, reservation);
             page = await Scheduler.Run(() => search.RunAsync(cancellation, stop), cancellation).ConfigureAwait(false);
         }
 
-        return query.From is null && page is { Records: [], End: SearchEnd.Complete, Guess: not SearchGuess.None }
-            ? await SearchAsync(query with { MayGuess = false }, progress, cancellation, stop).ConfigureAwait(false)
-            : page;
+        var hasGuessFailed = page is { Records: [], End: SearchEnd.Complete, Guess: not SearchGuess.None };
+        if (query.From is null && hasGuessFailed)
+        {
+            return await SearchAsync(query with { MayGuess = false }, progress, cancellation, stop).ConfigureAwait(false);
+        }
+
+        return page;
     }
 
     /// <summary>
@@ -60,11 +64,17 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
             throw new ClientException(ErrorCode.LeaderNotAvailable, $"Partition {unavailable[0]} of {query.Topic} has no leader that responds.");
         }
 
-        var left = query.MaxRecords;
+        var recordsLeft = query.MaxRecords;
         await using var windows = new WindowReader(client, query.Topic, bounds.Count, reportsDeleted: true);
-        var stretches = bounds.ToDictionary(
-            bound => bound.Key, bound => (isFromNow ? bound.Value.To : bound.Value.From, follow ? long.MaxValue : bound.Value.To));
-        await foreach (var raw in windows.StreamAsync(stretches, _ => { }, cancellation).ConfigureAwait(false))
+        var ranges = new Dictionary<int, (long From, long To)>();
+        foreach (var (partition, bound) in bounds)
+        {
+            var start = isFromNow ? bound.To : bound.From;
+            var end = follow ? long.MaxValue : bound.To;
+            ranges[partition] = (start, end);
+        }
+
+        await foreach (var raw in windows.StreamAsync(ranges, _ => { }, cancellation).ConfigureAwait(false))
         {
             // What is deleted before the first read leaves no gap: the output begins where the partition now does.
             if (raw.IsDeleted && !isFromNow && raw.Record.Offset == bounds[raw.Record.Partition].From)
@@ -76,7 +86,8 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
             if (query.Filter.Accepts(record))
             {
                 yield return record.Cut(query.MaxText);
-                if (--left == 0)
+                recordsLeft--;
+                if (recordsLeft == 0)
                 {
                     yield break;
                 }
@@ -125,63 +136,94 @@ public sealed class TopicReader(MilenaClient client, ISchemaRegistry? registry, 
         ArgumentOutOfRangeException.ThrowIfLessThan(query.MaxRecords, 1);
         ArgumentOutOfRangeException.ThrowIfNegative(query.Offset);
         var description = await client.Admin.DescribeTopicAsync(query.Topic, cancellation: cancellation).ConfigureAwait(false);
-        var all = description.Partitions.Select(partition => partition.Partition).ToHashSet();
-        var partitions = query.Partitions is { Count: > 0 } wanted ? wanted.Distinct().ToList() : [.. all.Order()];
-        if (partitions.FirstOrDefault(partition => !all.Contains(partition), -1) is >= 0 and var missing)
+        var existing = description.Partitions.Select(partition => partition.Partition).ToHashSet();
+        var partitions = query.Partitions is { Count: > 0 } wanted ? wanted.Distinct().ToList() : [.. existing.Order()];
+        var missing = partitions.FirstOrDefault(partition => !existing.Contains(partition), -1);
+        if (missing >= 0)
         {
-            throw new ArgumentException($"{query.Topic} has no partition {missing}: it has {all.Count}, from 0 to {all.Count - 1}.");
+            throw new ArgumentException($"{query.Topic} has no partition {missing}: it has {existing.Count}, from 0 to {existing.Count - 1}.");
         }
 
         var limits = RecordCondition.LimitsOf(query.Filter.Condition);
         partitions.RemoveAll(partition => !limits.Allows(partition));
-        var since = query.Start != RecordStart.Time || limits.Since > query.Time ? limits.Since : query.Time;
+
+        var since = limits.Since;
+        if (query.Start == RecordStart.Time && (since is null || since <= query.Time))
+        {
+            since = query.Time;
+        }
+
+        var before = query.MayGuess ? limits.Before : null;
         var responses = await Task.WhenAll(
-            RequestAsync(OffsetSpec.Earliest),
-            RequestAsync(OffsetSpec.Latest),
-            RequestAsync(since is { } first ? OffsetSpec.At(first) : null),
-            RequestAsync(query.MayGuess && limits.Before is { } last ? OffsetSpec.At(last) : null)).ConfigureAwait(false);
+            RequestOffsetsAsync(OffsetSpec.Earliest),
+            RequestOffsetsAsync(OffsetSpec.Latest),
+            RequestOffsetsAsync(ToOffsetSpec(since)),
+            RequestOffsetsAsync(ToOffsetSpec(before))).ConfigureAwait(false);
         var starts = responses[0]!;
         var ends = responses[1]!;
-        var firsts = responses[2];
-        var lasts = responses[3];
+        var offsetsAtSince = responses[2];
+        var offsetsAtBefore = responses[3];
         var responded = partitions.ToLookup(partition => responses.All(response => response?.ContainsKey(partition) ?? true));
+
         var ranges = new Dictionary<int, (long From, long To)>();
         var guess = SearchGuess.None;
         foreach (var partition in responded[true])
         {
             var to = ends[partition] ?? 0;
             var from = Math.Min(starts[partition] ?? 0, to);
-            Narrow(query.Start == RecordStart.Offset ? query.Offset : 0, to);
-            Narrow(limits.Offsets.From, limits.Offsets.To);
-            // A broker responds with the first record of that time or a later one, so all records before it are older, in whatever order.
-            Narrow(firsts is null ? from : firsts[partition] ?? to, to);
-            Guess(SearchGuess.Key, query.MayGuess && !limits.IsLikely(partition, all.Count) ? from : to);
-            Guess(SearchGuess.Time, lasts?[partition] ?? to);
+            var startOffset = query.Start == RecordStart.Offset ? query.Offset : 0;
+            NarrowRange(startOffset, to);
+            NarrowRange(limits.Offsets.From, limits.Offsets.To);
+            if (offsetsAtSince is not null)
+            {
+                // A broker responds with the first record of that time or a later one, so all records before it are older, in whatever order.
+                NarrowRange(offsetsAtSince[partition] ?? to, to);
+            }
+
+            if (query.MayGuess && !limits.IsLikely(partition, existing.Count))
+            {
+                NarrowByGuess(SearchGuess.Key, from);
+            }
+
+            NarrowByGuess(SearchGuess.Time, offsetsAtBefore?[partition] ?? to);
             if (query.From?.TryGetValue(partition, out var next) is true)
             {
-                Narrow(query.Start == RecordStart.Newest ? from : next, query.Start == RecordStart.Newest ? next : to);
+                if (query.Start == RecordStart.Newest)
+                {
+                    NarrowRange(from, next);
+                }
+                else
+                {
+                    NarrowRange(next, to);
+                }
             }
 
             ranges[partition] = (from, to);
 
-            void Narrow(long low, long high)
+            void NarrowRange(long low, long high)
             {
                 from = Math.Clamp(low, from, to);
                 to = Math.Clamp(high, from, to);
             }
 
-            void Guess(SearchGuess kind, long end)
+            void NarrowByGuess(SearchGuess kind, long end)
             {
-                guess |= Math.Max(from, end) < to ? kind : SearchGuess.None;
-                Narrow(from, end);
+                if (Math.Max(from, end) < to)
+                {
+                    guess |= kind;
+                }
+
+                NarrowRange(from, end);
             }
         }
 
         return new SearchBounds(ranges, [.. responded[false]], guess);
 
-        async Task<IReadOnlyDictionary<int, long?>?> RequestAsync(OffsetSpec? spec) =>
+        async Task<IReadOnlyDictionary<int, long?>?> RequestOffsetsAsync(OffsetSpec? spec) =>
             spec is null ? null : await OffsetsAsync(query.Topic, partitions, spec.Value, cancellation).ConfigureAwait(false);
     }
+
+    private static OffsetSpec? ToOffsetSpec(DateTimeOffset? time) => time is null ? null : OffsetSpec.At(time.Value);
 
     /// <returns>Omits partitions that do not respond. An offset is null if no record has the requested time or a later one.</returns>
     private async Task<IReadOnlyDictionary<int, long?>> OffsetsAsync(

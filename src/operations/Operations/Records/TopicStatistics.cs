@@ -6,7 +6,12 @@ public sealed record SizeStatistics(long Mean, int Median, int Largest)
     internal static SizeStatistics Of(IEnumerable<int> sizes)
     {
         int[] sorted = [.. sizes.Order()];
-        return sorted.Length == 0 ? new SizeStatistics(0, 0, 0) : new SizeStatistics((long)sorted.Average(), sorted[sorted.Length / 2], sorted[^1]);
+        if (sorted.Length == 0)
+        {
+            return new SizeStatistics(0, 0, 0);
+        }
+
+        return new SizeStatistics(Mean: (long)sorted.Average(), Median: sorted[sorted.Length / 2], Largest: sorted[^1]);
     }
 }
 
@@ -50,24 +55,29 @@ public sealed record TopicStatistics(
 
     public static TopicStatistics Of(IReadOnlyCollection<ShownRecord> records, bool isAll)
     {
-        var keys = records.Where(record => record.Key is { IsMasked: false }).CountBy(record => RecordExport.WithWindow(record.Key)!).ToList();
+        var keys = records.Select(record => record.Key).OfType<ShownPart>().ToList();
+        var values = records.Select(record => record.Value).OfType<ShownPart>().ToList();
+        var keyCounts = keys.Where(key => !key.IsMasked).CountBy(key => RecordExport.WithWindow(key)!).ToList();
+        var frequentKeys = keyCounts.Where(key => key.Value > 1)
+            .OrderByDescending(key => key.Value)
+            .ThenBy(key => key.Key, StringComparer.Ordinal)
+            .Take(MaxKeys);
+        var formats = values.CountBy(DescribeFormat).OrderByDescending(format => format.Value).Take(MaxKeys);
         return new TopicStatistics(
             records.Count,
             isAll,
-            records.Count == 0 ? null : records.Min(record => record.Time),
-            records.Count == 0 ? null : records.Max(record => record.Time),
-            SizeStatistics.Of(records.Where(record => record.Key is not null).Select(record => record.Key!.Bytes)),
-            SizeStatistics.Of(records.Where(record => record.Value is not null).Select(record => record.Value!.Bytes)),
-            records.Count(record => record.Key is null),
-            records.Count(record => record.Value is null),
-            records.Any(record => record.Key is { IsMasked: true }) ? null : keys.Count,
-            [.. keys.Where(key => key.Value > 1).OrderByDescending(key => key.Value).ThenBy(key => key.Key, StringComparer.Ordinal).Take(MaxKeys)],
-            [
-                .. records.Where(record => record.Value is not null)
-                    .CountBy(record => record.Value!.SchemaName is { } schema ? $"{record.Value.Format}: {schema}" : $"{record.Value.Format}")
-                    .OrderByDescending(format => format.Value)
-                    .Take(MaxKeys)
-            ],
-            [.. records.CountBy(record => record.Partition).OrderBy(partition => partition.Key)]);
+            Oldest: records.Min(record => (DateTimeOffset?)record.Time),
+            Newest: records.Max(record => (DateTimeOffset?)record.Time),
+            Keys: SizeStatistics.Of(keys.Select(key => key.Bytes)),
+            Values: SizeStatistics.Of(values.Select(value => value.Bytes)),
+            WithoutKey: records.Count - keys.Count,
+            Tombstones: records.Count - values.Count,
+            DistinctKeys: keys.Exists(key => key.IsMasked) ? null : keyCounts.Count,
+            FrequentKeys: [.. frequentKeys],
+            Formats: [.. formats],
+            Partitions: [.. records.CountBy(record => record.Partition).OrderBy(partition => partition.Key)]);
     }
+
+    private static string DescribeFormat(ShownPart value) =>
+        value.SchemaName is { } schema ? $"{value.Format}: {schema}" : $"{value.Format}";
 }

@@ -112,8 +112,14 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
     {
         using var noMore = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var next = _consumer.NextBatchAsync(noMore.Token).AsTask();
-        while (!next.IsCompleted && await Task.WhenAny(next, Task.Delay(Pause, noMore.Token)).ConfigureAwait(ServiceThreads.IsCurrent) != next)
+        while (!next.IsCompleted)
         {
+            var completed = await Task.WhenAny(next, Task.Delay(Pause, noMore.Token)).ConfigureAwait(ServiceThreads.IsCurrent);
+            if (completed == next)
+            {
+                break;
+            }
+
             if (_open.All(pair => HasPassed(pair.Key, pair.Value)))
             {
                 await noMore.CancelAsync().ConfigureAwait(ServiceThreads.IsCurrent);
@@ -148,10 +154,17 @@ public sealed class WindowReader(MilenaClient client, string topic, int partitio
     /// <summary>Goes on where the log was truncated, or else where it starts now.</summary>
     private async Task<IReadOnlyList<RawRecord>> ResumeAsync(OffsetLostException lost, CancellationToken cancellation)
     {
-        // The seek drops the records that were fetched ahead, so it must not pass them.
-        var next = lost.EndOffset is { } end
-            ? Math.Min(end, _consumer.Position(lost.Partition) ?? end)
-            : await FindStartAsync(lost.Partition, cancellation).ConfigureAwait(ServiceThreads.IsCurrent);
+        long next;
+        if (lost.EndOffset is { } end)
+        {
+            // The seek drops the records that were fetched ahead, so it must not pass them.
+            next = Math.Min(end, _consumer.Position(lost.Partition) ?? end);
+        }
+        else
+        {
+            next = await FindStartAsync(lost.Partition, cancellation).ConfigureAwait(ServiceThreads.IsCurrent);
+        }
+
         _consumer.Seek(lost.Partition, next);
         if (lost.Offset is not { } from || from >= next || !_open.TryGetValue(lost.Partition.Partition, out var to))
         {

@@ -16,22 +16,22 @@ public static class LineComparison
 
     public static IReadOnlyList<ComparedLine> Compare(IReadOnlyList<string> old, IReadOnlyList<string> now)
     {
-        var start = 0;
-        while (start < old.Count && start < now.Count && old[start] == now[start])
+        var prefixLength = 0;
+        while (prefixLength < old.Count && prefixLength < now.Count && old[prefixLength] == now[prefixLength])
         {
-            start++;
+            prefixLength++;
         }
 
-        var end = 0;
-        while (end < old.Count - start && end < now.Count - start && old[old.Count - 1 - end] == now[now.Count - 1 - end])
+        var suffixLength = 0;
+        while (suffixLength < old.Count - prefixLength && suffixLength < now.Count - prefixLength && old[old.Count - 1 - suffixLength] == now[now.Count - 1 - suffixLength])
         {
-            end++;
+            suffixLength++;
         }
 
         var lines = new List<ComparedLine>();
-        lines.AddRange(Enumerable.Range(0, start).Select(line => new ComparedLine(line, line, true)));
-        AddMiddle(lines, old, now, (start, old.Count - end), (start, now.Count - end));
-        lines.AddRange(Enumerable.Range(0, end).Select(line => new ComparedLine(old.Count - end + line, now.Count - end + line, true)));
+        lines.AddRange(Enumerable.Range(0, prefixLength).Select(line => new ComparedLine(line, line, true)));
+        AddMiddle(lines, old, now, (prefixLength, old.Count - suffixLength), (prefixLength, now.Count - suffixLength));
+        lines.AddRange(Enumerable.Range(0, suffixLength).Select(line => new ComparedLine(old.Count - suffixLength + line, now.Count - suffixLength + line, true)));
         return lines;
     }
 
@@ -40,45 +40,76 @@ public static class LineComparison
     {
         var height = left.To - left.From;
         var width = right.To - right.From;
-        // common[i, j] is the length of the longest common subsequence of the lines from i and from j.
-        var common = (long)(height + 1) * (width + 1) <= MaxPairs ? new int[height + 1, width + 1] : null;
-        for (var i = height - 1; common is not null && i >= 0; i--)
-        {
-            for (var j = width - 1; j >= 0; j--)
-            {
-                common[i, j] = old[left.From + i] == now[right.From + j] ? common[i + 1, j + 1] + 1 : Math.Max(common[i + 1, j], common[i, j + 1]);
-            }
-        }
+        var fitsInMemory = (long)(height + 1) * (width + 1) <= MaxPairs;
+        var common = fitsInMemory ? MeasureCommonSubsequences(old, now, left, right) : null;
 
         var removed = new Queue<int>();
         var added = new Queue<int>();
-        for (var (i, j) = (0, 0); i < height || j < width;)
+        var i = 0;
+        var j = 0;
+        while (i < height || j < width)
         {
-            if (common is not null && i < height && j < width && old[left.From + i] == now[right.From + j])
+            if (common is not null && IsSameLine())
             {
-                Flush();
-                lines.Add(new ComparedLine(left.From + i++, right.From + j++, true));
+                FlushChanges();
+                lines.Add(new ComparedLine(left.From + i, right.From + j, true));
+                i++;
+                j++;
             }
-            else if (j == width || (i < height && (common is null || common[i + 1, j] >= common[i, j + 1])))
+            else if (IsRemovalNext())
             {
-                removed.Enqueue(left.From + i++);
+                removed.Enqueue(left.From + i);
+                i++;
             }
             else
             {
-                added.Enqueue(right.From + j++);
+                added.Enqueue(right.From + j);
+                j++;
             }
         }
 
-        Flush();
+        FlushChanges();
+
+        bool IsSameLine() => i < height && j < width && old[left.From + i] == now[right.From + j];
+
+        bool IsRemovalNext()
+        {
+            if (i == height)
+            {
+                return false;
+            }
+
+            return j == width || common is null || common[i + 1, j] >= common[i, j + 1];
+        }
 
         // A changed line stands beside what it became.
-        void Flush()
+        void FlushChanges()
         {
             while (removed.Count + added.Count > 0)
             {
-                lines.Add(
-                    new ComparedLine(removed.TryDequeue(out var before) ? before : null, added.TryDequeue(out var after) ? after : null, false));
+                int? oldLine = removed.Count > 0 ? removed.Dequeue() : null;
+                int? newLine = added.Count > 0 ? added.Dequeue() : null;
+                lines.Add(new ComparedLine(oldLine, newLine, false));
             }
         }
+    }
+
+    /// <returns>At [i, j], the length of the longest common subsequence of the lines from i and from j.</returns>
+    private static int[,] MeasureCommonSubsequences(
+        IReadOnlyList<string> old, IReadOnlyList<string> now, (int From, int To) left, (int From, int To) right)
+    {
+        var height = left.To - left.From;
+        var width = right.To - right.From;
+        var common = new int[height + 1, width + 1];
+        for (var i = height - 1; i >= 0; i--)
+        {
+            for (var j = width - 1; j >= 0; j--)
+            {
+                var isSame = old[left.From + i] == now[right.From + j];
+                common[i, j] = isSame ? common[i + 1, j + 1] + 1 : Math.Max(common[i + 1, j], common[i, j + 1]);
+            }
+        }
+
+        return common;
     }
 }

@@ -6,11 +6,11 @@ public sealed class RegistrySetting
     public const string ReadWrite = "READWRITE";
     public const string Import = "IMPORT";
 
-    private RegistrySetting(string path, string asked, string responded, IReadOnlyList<string> values)
+    private RegistrySetting(string path, string requestName, string responseName, IReadOnlyList<string> values)
     {
         Path = path;
-        Asked = asked;
-        Responded = responded;
+        Asked = requestName;
+        Responded = responseName;
         Values = values;
     }
 
@@ -53,6 +53,7 @@ public static class SchemaContexts
     {
         null => ":.__GLOBAL:",
         Default or "" => "",
-        _ => $":{(context.StartsWith('.') ? "" : ".")}{context}:",
+        ['.', ..] => $":{context}:",
+        _ => $":.{context}:",
     };
 }

@@ -26,35 +26,20 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
             .ToList();
         var page = names.Skip(skip).Take(take).ToList();
         var found = new SubjectSummary?[page.Count];
-        await Parallel.ForAsync(
-            0, page.Count, new ParallelOptions { MaxDegreeOfParallelism = MaxRequests, CancellationToken = cancellation }, async (at, stopping) =>
+        var options = new ParallelOptions { MaxDegreeOfParallelism = MaxRequests, CancellationToken = cancellation };
+        await Parallel.ForAsync(0, page.Count, options, async (index, stopping) =>
         {
-            try
-            {
-                var latest = await GetVersionAsync(page[at], null, stopping).ConfigureAwait(false);
-                var versions = await ListVersionsAsync(page[at], stopping).ConfigureAwait(false);
-                found[at] = new SubjectSummary(
-                    page[at],
-                    latest.Type,
-                    versions.Count,
-                    latest.Version,
-                    await GetAsync(RegistrySetting.Compatibility, page[at], stopping).ConfigureAwait(false),
-                    await GetAsync(RegistrySetting.Mode, page[at], stopping).ConfigureAwait(false));
-            }
-            catch (ServiceException e) when (e.IsNotFound)
-            {
-                // The subject was deleted after it was listed.
-            }
+            found[index] = await ReadSummaryAsync(page[index], stopping).ConfigureAwait(false);
         }).ConfigureAwait(false);
         return new SubjectPage([.. found.OfType<SubjectSummary>()], names.Count);
     }
 
     /// <summary>The numbers of a subject's versions, the oldest first.</summary>
-    public async Task<IReadOnlyList<int>> ListVersionsAsync(string subject, CancellationToken cancellation = default) =>
-        [
-            .. ((await _service.GetAsync($"subjects/{Encode(subject)}/versions", cancellation).ConfigureAwait(false))?.AsArray() ?? [])
-                .Select(version => version!.GetValue<int>())
-        ];
+    public async Task<IReadOnlyList<int>> ListVersionsAsync(string subject, CancellationToken cancellation = default)
+    {
+        var versions = await GetArrayAsync($"subjects/{Encode(subject)}/versions", cancellation).ConfigureAwait(false);
+        return [.. versions.Select(version => version!.GetValue<int>())];
+    }
 
     /// <param name="version">Null for the latest.</param>
     public async Task<SubjectVersion> GetVersionAsync(string subject, int? version, CancellationToken cancellation = default)
@@ -74,15 +59,14 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
     public async Task<IReadOnlyList<(string Subject, int Version)>> ListReferrersAsync(
         string subject, int version, CancellationToken cancellation = default)
     {
-        var ids =
-            (await _service.GetAsync($"subjects/{Encode(subject)}/versions/{version}/referencedby", cancellation).ConfigureAwait(false))?.AsArray()
-            ?? [];
+        var ids = await GetArrayAsync($"subjects/{Encode(subject)}/versions/{version}/referencedby", cancellation)
+            .ConfigureAwait(false);
         var referrers = new List<(string, int)>();
         foreach (var id in ids.Select(id => id!.GetValue<int>()))
         {
             // Each context has its own ids.
             var path = $"schemas/ids/{id}/versions?subject={Encode(SchemaContexts.LevelOf(SchemaContexts.Of(subject)))}";
-            var versions = (await _service.GetAsync(path, cancellation).ConfigureAwait(false))?.AsArray() ?? [];
+            var versions = await GetArrayAsync(path, cancellation).ConfigureAwait(false);
             referrers.AddRange(versions.Select(node => ((string)node!["subject"]!, node["version"]!.GetValue<int>())));
         }
 
@@ -100,7 +84,8 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
         int? against = null,
         CancellationToken cancellation = default)
     {
-        var path = $"compatibility/subjects/{Encode(subject)}/versions{(against is { } version ? $"/{version}" : "")}?verbose=true";
+        var versionPath = against is { } version ? $"/{version}" : "";
+        var path = $"compatibility/subjects/{Encode(subject)}/versions{versionPath}?verbose=true";
         try
         {
             var response = (await _service.SendAsync(HttpMethod.Post, path, Body(type, text, references), cancellation).ConfigureAwait(false))!;
@@ -110,9 +95,12 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
             }
 
             var problems = SchemaProblems.Read(Texts(response["messages"]));
-            return problems.Count > 0
-                ? problems
-                : [new SchemaProblem("The schema is not compatible, and the registry does not say why.", null, true)];
+            if (problems.Count == 0)
+            {
+                return [new SchemaProblem("The schema is not compatible, and the registry does not say why.", null, true)];
+            }
+
+            return problems;
         }
         catch (ServiceException e) when (e.Code is 422 or (>= 42200 and < 42300))
         {
@@ -124,15 +112,21 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
     /// <summary>Registers a schema as the next version of a subject. The first version creates the subject.</summary>
     /// <returns>The schema's id.</returns>
     public async Task<int> RegisterAsync(
-        string subject, string type, string text, IReadOnlyList<SchemaReference> references, CancellationToken cancellation = default) =>
-        (await _service.SendAsync(HttpMethod.Post, $"subjects/{Encode(subject)}/versions", Body(type, text, references), cancellation)
-            .ConfigureAwait(false))!["id"]!.GetValue<int>();
+        string subject, string type, string text, IReadOnlyList<SchemaReference> references, CancellationToken cancellation = default)
+    {
+        var path = $"subjects/{Encode(subject)}/versions";
+        var response = await _service.SendAsync(HttpMethod.Post, path, Body(type, text, references), cancellation)
+            .ConfigureAwait(false);
+        return response!["id"]!.GetValue<int>();
+    }
 
     /// <param name="version">Null for the whole subject.</param>
     /// <remarks>Schemas stay readable by their ids, since records may need them.</remarks>
-    public Task DeleteAsync(string subject, int? version = null, CancellationToken cancellation = default) =>
-        _service.SendAsync(
-            HttpMethod.Delete, $"subjects/{Encode(subject)}{(version is { } number ? $"/versions/{number}" : "")}", null, cancellation);
+    public Task DeleteAsync(string subject, int? version = null, CancellationToken cancellation = default)
+    {
+        var versionPath = version is { } number ? $"/versions/{number}" : "";
+        return _service.SendAsync(HttpMethod.Delete, $"subjects/{Encode(subject)}{versionPath}", null, cancellation);
+    }
 
     /// <summary>The contexts that have subjects, and the default one.</summary>
     public async Task<IReadOnlyList<string>> ListContextsAsync(CancellationToken cancellation = default) =>
@@ -142,9 +136,9 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
     public async Task<SettingValue> GetAsync(RegistrySetting setting, string level, CancellationToken cancellation = default)
     {
         var inForce = await _service.GetAsync($"{PathOf(setting, level)}?defaultToGlobal=true", cancellation).ConfigureAwait(false);
-        return new SettingValue(
-            (string?)inForce?[setting.Responded] ?? setting.Values[0],
-            (string?)(await GetOwnAsync(setting, level, cancellation).ConfigureAwait(false))?[setting.Responded]);
+        var effectiveValue = (string?)inForce?[setting.Responded] ?? setting.Values[0];
+        var ownSettings = await GetOwnAsync(setting, level, cancellation).ConfigureAwait(false);
+        return new SettingValue(effectiveValue, (string?)ownSettings?[setting.Responded]);
     }
 
     /// <param name="level">As in <see cref="GetAsync"/>.</param>
@@ -152,18 +146,52 @@ public sealed class SubjectRegistry(HttpClient http, Uri registry)
     public async Task SetAsync(RegistrySetting setting, string level, string? value, CancellationToken cancellation = default)
     {
         var path = PathOf(setting, level);
-        // DELETE takes away all settings of the level, also its rules and metadata.
-        if (value is null && await GetOwnAsync(setting, level, cancellation).ConfigureAwait(false) is var own and (null or { Count: <= 1 }))
+        if (value is null)
         {
-            await (own?[setting.Responded] is null ? Task.CompletedTask : _service.SendAsync(HttpMethod.Delete, path, null, cancellation))
-                .ConfigureAwait(false);
-            return;
+            // DELETE removes all settings of the level, also its rules and metadata, so use it only for the last one.
+            var ownSettings = await GetOwnAsync(setting, level, cancellation).ConfigureAwait(false);
+            if (ownSettings is null or { Count: <= 1 })
+            {
+                if (ownSettings?[setting.Responded] is not null)
+                {
+                    await _service.SendAsync(HttpMethod.Delete, path, null, cancellation).ConfigureAwait(false);
+                }
+
+                return;
+            }
         }
 
         // Without force, IMPORT is refused where there are schemas, and erases those that were deleted softly, which records may still need.
-        await _service.SendAsync(
-            HttpMethod.Put, value == RegistrySetting.Import ? $"{path}?force=true" : path, new JsonObject { [setting.Asked] = value }, cancellation)
-            .ConfigureAwait(false);
+        if (value == RegistrySetting.Import)
+        {
+            path += "?force=true";
+        }
+
+        var body = new JsonObject { [setting.Asked] = value };
+        await _service.SendAsync(HttpMethod.Put, path, body, cancellation).ConfigureAwait(false);
+    }
+
+    /// <returns>Null if the subject was deleted after it was listed.</returns>
+    private async Task<SubjectSummary?> ReadSummaryAsync(string subject, CancellationToken cancellation)
+    {
+        try
+        {
+            var latest = await GetVersionAsync(subject, null, cancellation).ConfigureAwait(false);
+            var versions = await ListVersionsAsync(subject, cancellation).ConfigureAwait(false);
+            var compatibility = await GetAsync(RegistrySetting.Compatibility, subject, cancellation).ConfigureAwait(false);
+            var mode = await GetAsync(RegistrySetting.Mode, subject, cancellation).ConfigureAwait(false);
+            return new SubjectSummary(subject, latest.Type, versions.Count, latest.Version, compatibility, mode);
+        }
+        catch (ServiceException e) when (e.IsNotFound)
+        {
+            return null;
+        }
+    }
+
+    private async Task<JsonArray> GetArrayAsync(string path, CancellationToken cancellation)
+    {
+        var response = await _service.GetAsync(path, cancellation).ConfigureAwait(false);
+        return response?.AsArray() ?? [];
     }
 
     private async Task<JsonObject?> GetOwnAsync(RegistrySetting setting, string level, CancellationToken cancellation)

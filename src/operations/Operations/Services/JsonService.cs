@@ -28,9 +28,13 @@ public sealed class JsonService(HttpClient http, Uri address, string name, strin
         if (!response.IsSuccessStatusCode)
         {
             var error = node as JsonObject;
-            var code = (error?["error_code"] as JsonValue)?.TryGetValue<int>(out var given) == true ? given : (int)response.StatusCode;
-            throw new ServiceException(code, (error?["message"] as JsonValue)?.ToString()
-                ?? $"{name} responds with status {(int)response.StatusCode}.");
+            if (error?["error_code"] is not JsonValue errorCode || !errorCode.TryGetValue<int>(out var code))
+            {
+                code = (int)response.StatusCode;
+            }
+
+            var message = (error?["message"] as JsonValue)?.ToString();
+            throw new ServiceException(code, message ?? $"{name} responds with status {(int)response.StatusCode}.");
         }
 
         if (!isJson)

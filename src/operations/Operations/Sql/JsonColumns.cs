@@ -21,34 +21,40 @@ internal static class JsonColumns
         .GroupBy(field => field.Name, field => field.Value)
     ];
 
-    private static IEnumerable<string> Define(IEnumerable<IGrouping<string, JsonElement>> fields, string[] taken, int level)
+    private static IEnumerable<string> Define(IEnumerable<IGrouping<string, JsonElement>> fields, string[] reservedNames, int level)
     {
-        foreach (var alike in fields.GroupBy(field => field.Key.ToUpperInvariant()))
+        foreach (var sameName in fields.GroupBy(field => field.Key.ToUpperInvariant()))
         {
             // Names in upper case can be typed without quotes. Fields that would then share a name keep their own.
-            var isFolded = alike.Count() == 1 && !taken.Contains(alike.Key);
-            foreach (var field in alike.Where(field => !taken.Contains(field.Key)))
+            var isFolded = sameName.Count() == 1 && !reservedNames.Contains(sameName.Key);
+            foreach (var field in sameName.Where(field => !reservedNames.Contains(field.Key)))
             {
-                yield return $"`{(isFolded ? alike.Key : field.Key).Replace("`", "``", StringComparison.Ordinal)}` {TypeOf(field, level)}";
+                var name = isFolded ? sameName.Key : field.Key;
+                yield return $"`{name.Replace("`", "``", StringComparison.Ordinal)}` {TypeOf(field, level)}";
             }
         }
     }
 
     /// <summary>A STRING takes any JSON, so it is the type of all that is mixed or unknown.</summary>
-    private static string TypeOf(IEnumerable<JsonElement> all, int level)
+    private static string TypeOf(IEnumerable<JsonElement> samples, int level)
     {
-        var values = all.Where(value => value.ValueKind != JsonValueKind.Null).ToList();
+        var values = samples.Where(value => value.ValueKind != JsonValueKind.Null).ToList();
         var kinds = values.Select(value => value.ValueKind == JsonValueKind.False ? JsonValueKind.True : value.ValueKind).Distinct().ToList();
-        return (kinds.Count == 1 && level < MaxLevels ? kinds[0] : JsonValueKind.String) switch
+        if (kinds.Count != 1 || level >= MaxLevels)
+        {
+            return "STRING";
+        }
+
+        return kinds[0] switch
         {
             JsonValueKind.True => "BOOLEAN",
             JsonValueKind.Number when values.TrueForAll(value => value.TryGetInt64(out _)) => "BIGINT",
             // A DOUBLE would drop digits of whole numbers that are too long for a BIGINT.
             JsonValueKind.Number when values.Exists(value => value.GetRawText().AsSpan().ContainsAny(".eE")) => "DOUBLE",
             JsonValueKind.Array => $"ARRAY<{TypeOf(values.SelectMany(value => value.EnumerateArray()), level + 1)}>",
-            JsonValueKind.Object => FieldsOf(values) is { Count: > 0 and <= MaxFields } fields
-                ? $"STRUCT<{string.Join(", ", Define(fields, [], level + 1))}>"
-                : "MAP<STRING, STRING>",
+            JsonValueKind.Object when FieldsOf(values) is { Count: > 0 and <= MaxFields } fields =>
+                $"STRUCT<{string.Join(", ", Define(fields, [], level + 1))}>",
+            JsonValueKind.Object => "MAP<STRING, STRING>",
             _ => "STRING",
         };
     }

@@ -43,8 +43,15 @@ public sealed partial class ResultFile
             _members.Add(member);
         }
 
-        // Spreadsheets recognize UTF-8 by the byte order mark.
-        Write(format == ResultFormat.Csv ? $"\uFEFF{string.Join(',', columns.Select(column => TextCell(column.Name)))}\r\n" : "[");
+        if (format == ResultFormat.Csv)
+        {
+            // Spreadsheets recognize UTF-8 by the byte order mark.
+            Write($"\uFEFF{string.Join(',', columns.Select(column => TextCell(column.Name)))}\r\n");
+        }
+        else
+        {
+            Write("[");
+        }
     }
 
     public long Rows { get; private set; }
@@ -72,7 +79,9 @@ public sealed partial class ResultFile
         else
         {
             var values = row.Zip(_columns, (value, column) => value?.Length > maxLength ? Quote(value) : JsonOf(value, column));
-            Write($"{(Rows == 0 ? "" : ",")}\n{{{string.Join(',', _members.Zip(values, (member, value) => $"{member}:{value}"))}}}");
+            var members = string.Join(',', _members.Zip(values, (member, value) => $"{member}:{value}"));
+            var separator = Rows == 0 ? "" : ",";
+            Write($"{separator}\n{{{members}}}");
         }
 
         Rows++;
@@ -85,13 +94,32 @@ public sealed partial class ResultFile
         Write(_format == ResultFormat.Json ? "\n]\n" : "");
     }
 
-    private static string Cell(string? value, SqlColumn column) => value is null ? "" : IsNumber(value, column) ? value : TextCell(value);
+    private static string Cell(string? value, SqlColumn column)
+    {
+        if (value is null)
+        {
+            return "";
+        }
 
-    private static string TextCell(string text) =>
-        $"\"{(ChangedAsNumber().IsMatch(text) ? $"'{text}" : RecordExport.WithoutFormula(text)).Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
+        return IsNumber(value, column) ? value : TextCell(value);
+    }
 
-    private static string JsonOf(string? value, SqlColumn column) =>
-        value is null ? "null" : IsNumber(value, column) || JsonType().IsMatch(column.Type) ? value : Quote(value);
+    private static string TextCell(string text)
+    {
+        var escaped = ChangedAsNumber().IsMatch(text) ? $"'{text}" : RecordExport.WithoutFormula(text);
+        return $"\"{escaped.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
+    }
+
+    private static string JsonOf(string? value, SqlColumn column)
+    {
+        if (value is null)
+        {
+            return "null";
+        }
+
+        var isAlreadyJson = IsNumber(value, column) || JsonType().IsMatch(column.Type);
+        return isAlreadyJson ? value : Quote(value);
+    }
 
     /// <summary>False for NaN and the infinities.</summary>
     private static bool IsNumber(string value, SqlColumn column) => SqlSeries.IsNumber(column) && value is [.., >= '0' and <= '9'];

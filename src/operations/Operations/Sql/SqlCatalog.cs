@@ -106,27 +106,50 @@ public sealed record SqlCatalog(IReadOnlyList<CatalogSource> Sources, IReadOnlyL
     private static CatalogQuery QueryOf(JsonElement query) => new(
         ResponseParser.TextOf(query, "id"),
         ResponseParser.TextOf(query, "statementText"),
-        IsPaused(query) ? "PAUSED" : SqlResponses.HealthOf(query)?.State ?? ResponseParser.TextOf(query, "state"),
+        ParseState(query),
         ResponseParser.ListOf(ResponseParser.PropertyOf(query, "sources"), source => source.ToString()),
         ResponseParser.ListOf(ResponseParser.PropertyOf(query, "sinks"), sink => sink.ToString()),
         ResponseParser.TextOf(query, "consumerGroupId") is { Length: > 0 } group ? group : null,
         ResponseParser.ListOf(ResponseParser.PropertyOf(query, "queryErrors"), FailureOf).MaxBy(failure => failure.Time))
     {
-        Settings = ResponseParser.PropertyOf(query, "overriddenProperties") is { ValueKind: JsonValueKind.Object } settings
-            ? settings.EnumerateObject().ToDictionary(setting => setting.Name, setting => setting.Value.ToString())
-            : [],
+        Settings = ParseOverriddenSettings(query),
         Dropped = SqlResponses.DroppedOf(query),
         Reason = SqlResponses.HealthOf(query)?.Reason,
     };
+
+    private static string ParseState(JsonElement query)
+    {
+        if (IsPaused(query))
+        {
+            return "PAUSED";
+        }
+
+        return SqlResponses.HealthOf(query)?.State ?? ResponseParser.TextOf(query, "state");
+    }
+
+    private static Dictionary<string, string> ParseOverriddenSettings(JsonElement query)
+    {
+        if (ResponseParser.PropertyOf(query, "overriddenProperties") is not { ValueKind: JsonValueKind.Object } settings)
+        {
+            return [];
+        }
+
+        return settings.EnumerateObject().ToDictionary(setting => setting.Name, setting => setting.Value.ToString());
+    }
 
     /// <summary>Servers call a paused query RUNNING, as ksqlDB does. Only its states by node say more.</summary>
     private static bool IsPaused(JsonElement query) =>
         ResponseParser.PropertyOf(query, "ksqlHostQueryStatus") is { ValueKind: JsonValueKind.Object } nodes
             && nodes.EnumerateObject().Any(node => node.Value.ValueEquals("PAUSED"));
 
-    private static QueryFailure FailureOf(JsonElement failure) => new(
-        ResponseParser.TextOf(failure, "errorMessage"),
-        ResponseParser.PropertyOf(failure, "timestamp") is { ValueKind: JsonValueKind.Number } time
-            ? DateTimeOffset.FromUnixTimeMilliseconds(time.GetInt64())
-            : null);
+    private static QueryFailure FailureOf(JsonElement failure)
+    {
+        var message = ResponseParser.TextOf(failure, "errorMessage");
+        if (ResponseParser.PropertyOf(failure, "timestamp") is not { ValueKind: JsonValueKind.Number } time)
+        {
+            return new(message, null);
+        }
+
+        return new(message, DateTimeOffset.FromUnixTimeMilliseconds(time.GetInt64()));
+    }
 }

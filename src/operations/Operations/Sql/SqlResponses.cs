@@ -16,11 +16,9 @@ internal static class SqlResponses
         {
             if (ResponseParser.PropertyOf(result.Json, name) is { ValueKind: JsonValueKind.Object } described)
             {
-                return (Texts("Column", "Type", "Key"),
-                    [
-                        .. ResponseParser.ColumnsOf(ResponseParser.PropertyOf(described, "fields"))
-                            .Select(column => new[] { column.Name, column.Type, column.IsKey ? "KEY" : "" })
-                    ]);
+                var rows = ResponseParser.ColumnsOf(ResponseParser.PropertyOf(described, "fields"))
+                    .Select(column => new[] { column.Name, column.Type, column.IsKey ? "KEY" : "" });
+                return (Texts("Column", "Type", "Key"), [.. rows]);
             }
         }
 
@@ -30,8 +28,8 @@ internal static class SqlResponses
             if (list.ValueKind == JsonValueKind.Array && list.EnumerateArray().FirstOrDefault() is { ValueKind: JsonValueKind.Object } first)
             {
                 string[] names = [.. first.EnumerateObject().Where(property => IsShort(property.Value)).Select(property => property.Name)];
-                return (Texts([.. names.Select(TitleOf)]),
-                    [.. list.EnumerateArray().Select(item => names.Select(name => TextOf(ShownOf(item, name))).ToArray())]);
+                var rows = list.EnumerateArray().Select(item => names.Select(name => TextOf(ShownOf(item, name))).ToArray());
+                return (Texts([.. names.Select(TitleOf)]), [.. rows]);
             }
         }
 
@@ -58,30 +56,45 @@ internal static class SqlResponses
         ];
         var queries = lists.SelectMany(list => ResponseParser.ListOf(list, query => query))
             .Append(ResponseParser.PropertyOf(json, "queryDescription"));
-        return ResponseParser.ListOf(ResponseParser.PropertyOf(json, "warnings"), warning => ResponseParser.TextOf(warning, "message")).Concat(
+        var serverWarnings = ResponseParser.ListOf(
+            ResponseParser.PropertyOf(json, "warnings"), warning => ResponseParser.TextOf(warning, "message"));
+        var queryWarnings =
             from query in queries
             from problem in new[] { HealthOf(query)?.Reason, DroppedOf(query)?.ToString() }
             where problem is not null
-            select $"{ResponseParser.TextOf(query, "id")}: {problem}");
+            select $"{ResponseParser.TextOf(query, "id")}: {problem}";
+        return serverWarnings.Concat(queryWarnings);
     }
 
     /// <summary>What Milena's server adds to a query or connector that ksqlDB's members call RUNNING.</summary>
     /// <returns>Null if those members say all.</returns>
-    public static (string State, string Reason)? HealthOf(JsonElement work) =>
-        ResponseParser.PropertyOf(work, "health") is { ValueKind: JsonValueKind.Object } health
-            ? (ResponseParser.TextOf(health, "state"), ResponseParser.TextOf(health, "reason"))
-            : null;
+    public static (string State, string Reason)? HealthOf(JsonElement work)
+    {
+        if (ResponseParser.PropertyOf(work, "health") is not { ValueKind: JsonValueKind.Object } health)
+        {
+            return null;
+        }
+
+        return (ResponseParser.TextOf(health, "state"), ResponseParser.TextOf(health, "reason"));
+    }
 
     /// <summary>A member as people are shown it: the state of <see cref="HealthOf"/> replaces ksqlDB's.</summary>
-    public static JsonElement ShownOf(JsonElement item, string name) => name is "state" or "statusCount" && HealthOf(item) is not null
-        ? item.GetProperty("health").GetProperty("state")
-        : ResponseParser.PropertyOf(item, name);
+    public static JsonElement ShownOf(JsonElement item, string name)
+    {
+        if (name is "state" or "statusCount" && HealthOf(item) is not null)
+        {
+            return item.GetProperty("health").GetProperty("state");
+        }
+
+        return ResponseParser.PropertyOf(item, name);
+    }
 
     /// <returns>Null if the query has dropped no record.</returns>
-    public static DropReport? DroppedOf(JsonElement query) =>
-        ResponseParser.PropertyOf(query, DropJson.Member) is { ValueKind: JsonValueKind.Object } report
-            ? report.Deserialize(DropJson.Default.DropReport)
-            : null;
+    public static DropReport? DroppedOf(JsonElement query)
+    {
+        var report = ResponseParser.PropertyOf(query, DropJson.Member);
+        return report.ValueKind == JsonValueKind.Object ? report.Deserialize(DropJson.Default.DropReport) : null;
+    }
 
     /// <summary>Formats a value for display: strings unquoted, other values as JSON.</summary>
     public static string? TextOf(JsonElement value) => value.ValueKind switch
@@ -103,8 +116,15 @@ internal static class SqlResponses
     private static SqlColumn[] Texts(params string[] names) => [.. names.Select(name => new SqlColumn(name, "STRING"))];
 
     /// <summary>Turns <c>keyFormat</c> into "Key format".</summary>
-    private static string TitleOf(string name) =>
-        string.Concat(
-            name.Select((letter, at) =>
-                at == 0 ? char.ToUpperInvariant(letter).ToString() : char.IsUpper(letter) ? $" {char.ToLowerInvariant(letter)}" : letter.ToString()));
+    private static string TitleOf(string name) => string.Concat(name.Select(FormatTitleLetter));
+
+    private static string FormatTitleLetter(char letter, int index)
+    {
+        if (index == 0)
+        {
+            return char.ToUpperInvariant(letter).ToString();
+        }
+
+        return char.IsUpper(letter) ? $" {char.ToLowerInvariant(letter)}" : letter.ToString();
+    }
 }

@@ -22,7 +22,7 @@ public static partial class SqlScript
         {
             if (scanner.Read(text[at]))
             {
-                Add(at + 1);
+                EndStatement(at + 1);
             }
             else if (scanner is { Last: '\0', Place: SqlRegion.Code })
             {
@@ -33,12 +33,12 @@ public static partial class SqlScript
         // A comment without an end counts as a statement, so that the server refuses it. It may hide others.
         if (scanner.Last != '\0' || scanner.Place == SqlRegion.BlockComment)
         {
-            Add(text.Length);
+            EndStatement(text.Length);
         }
 
         return statements;
 
-        void Add(int end)
+        void EndStatement(int end)
         {
             if (text[start..end].Trim() is { Length: > 0 } statement && statement != ";")
             {
@@ -58,22 +58,15 @@ public static partial class SqlScript
             && int.TryParse(place.Groups[1].Value, out var line)
             && int.TryParse(place.Groups[2].Value, out var column))
         {
-            var start = 0;
-            for (; line > 1 && statement.IndexOf('\n', start) is >= 0 and var end; line--)
-            {
-                start = end + 1;
-            }
-
-            start = Math.Min(start + Math.Max(column - 1, 0), Math.Max(statement.Length - 1, 0));
-            return new TextPlace(
-                start, WordAt().Match(statement, start) is { Success: true, Length: > 0 } word ? word.Length : Math.Min(1, statement.Length));
+            return FindWordAt(statement, line, column);
         }
 
         // Messages without a position name the identifier, in upper case as the server stores it.
         foreach (var name in Capitals().Matches(message).Select(match => match.Value))
         {
-            if (Regex.Match(
-                statement, $@"(?<!\w){Regex.Escape(name)}(?!\w)", RegexOptions.IgnoreCase | RegexOptions.CultureInvariant) is { Success: true } found)
+            var wholeWord = $@"(?<!\w){Regex.Escape(name)}(?!\w)";
+            var found = Regex.Match(statement, wholeWord, RegexOptions.IgnoreCase | RegexOptions.CultureInvariant);
+            if (found.Success)
             {
                 return new TextPlace(found.Index, found.Length);
             }
@@ -83,10 +76,37 @@ public static partial class SqlScript
     }
 
     /// <summary>Removes the line and column from a message. They are relative to one statement, and mislead in a script of several.</summary>
-    public static string WithoutPosition(string message) =>
-        LineAndColumn().Match(message) is { Success: true, Index: 0 } place && message[place.Length..].TrimStart(':', ' ') is { Length: > 0 } rest
-            ? $"{char.ToUpperInvariant(rest[0])}{rest[1..]}"
-            : message;
+    public static string WithoutPosition(string message)
+    {
+        if (LineAndColumn().Match(message) is not { Success: true, Index: 0 } place)
+        {
+            return message;
+        }
+
+        var rest = message[place.Length..].TrimStart(':', ' ');
+        return rest.Length > 0 ? $"{char.ToUpperInvariant(rest[0])}{rest[1..]}" : message;
+    }
+
+    /// <summary>Lines and columns count from 1. Where there is no word, the place is a single character.</summary>
+    private static TextPlace FindWordAt(string statement, int line, int column)
+    {
+        var lineStart = 0;
+        for (var current = 1; current < line; current++)
+        {
+            var lineEnd = statement.IndexOf('\n', lineStart);
+            if (lineEnd < 0)
+            {
+                break;
+            }
+
+            lineStart = lineEnd + 1;
+        }
+
+        var start = Math.Min(lineStart + Math.Max(column - 1, 0), Math.Max(statement.Length - 1, 0));
+        var word = WordAt().Match(statement, start);
+        var length = word.Success ? word.Length : Math.Min(1, statement.Length);
+        return new TextPlace(start, length);
+    }
 
     /// <summary>Matches a position as Milena or ksqlDB writes it.</summary>
     [GeneratedRegex(@"line (\d+)(?:, column |:)(\d+)")]

@@ -23,31 +23,51 @@ public sealed record SqlSeries(IReadOnlyList<string> Columns, string Column, IRe
     {
         var columns = output.Columns;
         var rows = output.Rows;
-        var all = Enumerable.Range(0, columns.Count).ToList();
-        var times = all.FindAll(index => ValuesOf(index).Any() && ValuesOf(index).All(value => TimeOf(columns[index], value) is not null));
-        var numbers = all.Except(times).Where(index => IsNumber(columns[index])).ToList();
-        if (times.Count == 0 || numbers.Count == 0)
+        var allColumns = Enumerable.Range(0, columns.Count).ToList();
+        var timeColumns = allColumns.FindAll(index => GetValues(index).Any() && GetValues(index).All(value => TimeOf(columns[index], value) is not null));
+        var numberColumns = allColumns.Except(timeColumns).Where(index => IsNumber(columns[index])).ToList();
+        if (timeColumns.Count == 0 || numberColumns.Count == 0)
         {
             return null;
         }
 
-        var drawn = numbers.FirstOrDefault(index => columns[index].Name == column, numbers[^1]);
-        // A number tells lines apart only where times repeat. A column with a different value in most rows would make a line of each point.
-        var split = all.Except(times).Except(numbers)
-            .Concat(ValuesOf(times[0]).Distinct().Count() * 2 <= rows.Count ? numbers.Where(index => index < drawn) : [])
-            .FirstOrDefault(index => ValuesOf(index).Distinct().Count() * 2 <= rows.Count, -1);
+        var timeColumn = timeColumns[0];
+        var valueColumn = numberColumns.FirstOrDefault(index => columns[index].Name == column, numberColumns[^1]);
+
+        // A number tells lines apart only where times repeat.
+        var labelCandidates = allColumns.Except(timeColumns).Except(numberColumns);
+        if (HasRepeatingValues(timeColumn))
+        {
+            labelCandidates = labelCandidates.Concat(numberColumns.Where(index => index < valueColumn));
+        }
+
+        // A column with a different value in most rows would make a line of each point.
+        var labelColumn = labelCandidates.FirstOrDefault(HasRepeatingValues, -1);
         var points = rows
-            .Select(row => (Line: split < 0 ? "" : row[split] ?? "null", Time: TimeOf(columns[times[0]], row[times[0]]), Value: NumberOf(row[drawn])))
+            .Select(row => (Line: GetLabel(row), Time: TimeOf(columns[timeColumn], row[timeColumn]), Value: NumberOf(row[valueColumn])))
             .Where(point => point.Time is not null && double.IsFinite(point.Value));
-        var kept = (areChanges ? points.DistinctBy(point => (point.Line, point.Time)) : points).ToList();
-        var lines = kept.GroupBy(point => point.Line, point => (Time: point.Time!.Value, point.Value))
+        if (areChanges)
+        {
+            points = points.DistinctBy(point => (point.Line, point.Time));
+        }
+
+        var keptPoints = points.ToList();
+        if (keptPoints.DistinctBy(point => point.Time).Count() < 2)
+        {
+            return null;
+        }
+
+        var lines = keptPoints.GroupBy(point => point.Line, point => (Time: point.Time!.Value, point.Value))
             .Select(line => new SeriesLine(line.Key, [.. line.OrderBy(point => point.Time)]))
             .OrderByDescending(line => line.Points.Max(point => point.Value));
-        return kept.DistinctBy(point => point.Time).Count() < 2
-            ? null
-            : new SqlSeries([.. numbers.Except([split]).Select(index => columns[index].Name)], columns[drawn].Name, [.. lines]);
+        var drawableNames = numberColumns.Except([labelColumn]).Select(index => columns[index].Name);
+        return new SqlSeries([.. drawableNames], columns[valueColumn].Name, [.. lines]);
 
-        IEnumerable<string> ValuesOf(int index) => rows.Select(row => row[index]).OfType<string>();
+        string GetLabel(IReadOnlyList<string?> row) => labelColumn < 0 ? "" : row[labelColumn] ?? "null";
+
+        bool HasRepeatingValues(int index) => GetValues(index).Distinct().Count() * 2 <= rows.Count;
+
+        IEnumerable<string> GetValues(int index) => rows.Select(row => row[index]).OfType<string>();
     }
 
     public static bool IsNumber(SqlColumn column) =>

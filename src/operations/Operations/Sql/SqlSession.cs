@@ -44,13 +44,12 @@ public sealed partial class SqlSession(SqlClient sql)
 
         foreach (var statement in SqlScript.Split(text))
         {
-            var run = new StatementRun(_properties.Aggregate(sql, (client, property) => client.With(property.Key, property.Value)), statement.Text);
+            var configuredClient = _properties.Aggregate(sql, (client, property) => client.With(property.Key, property.Value));
+            var run = new StatementRun(configuredClient, statement.Text);
             Keep(run);
             if (!await run.RunAsync(cancellation))
             {
-                return run.Output.Failure is SqlClientException failure && SqlScript.FindError(statement.Text, failure.Message) is { } place
-                    ? place with { Start = statement.Start + place.Start }
-                    : null;
+                return LocateError(statement, run.Output.Failure);
             }
 
             if (Set().Match(statement.Text) is { Success: true } set)
@@ -64,6 +63,16 @@ public sealed partial class SqlSession(SqlClient sql)
         }
 
         return null;
+    }
+
+    private static TextPlace? LocateError(ScriptStatement statement, Exception? failure)
+    {
+        if (failure is not SqlClientException || SqlScript.FindError(statement.Text, failure.Message) is not { } place)
+        {
+            return null;
+        }
+
+        return place with { Start = statement.Start + place.Start };
     }
 
     private void Keep(StatementRun run)

@@ -10,21 +10,22 @@ public sealed record SqlVocabulary(IReadOnlyList<string> Phrases, IReadOnlyList<
     private const int MaxSources = 500;
 
     /// <exception cref="SqlClientException">The server refuses the request.</exception>
-    public static async Task<IReadOnlyList<string>> LoadFunctionsAsync(SqlClient sql, CancellationToken cancellation = default) =>
-        [
-            .. (await sql.ExecuteAsync("LIST FUNCTIONS;", cancellation))
-                .SelectMany(result =>
-                    ResponseParser.ListOf(ResponseParser.PropertyOf(result.Json, "functions"), function => ResponseParser.TextOf(function, "name")))
-        ];
+    public static async Task<IReadOnlyList<string>> LoadFunctionsAsync(SqlClient sql, CancellationToken cancellation = default)
+    {
+        var results = await sql.ExecuteAsync("LIST FUNCTIONS;", cancellation);
+        var lists = results.Select(result => ResponseParser.PropertyOf(result.Json, "functions"));
+        return [.. lists.SelectMany(list => ResponseParser.ListOf(list, function => ResponseParser.TextOf(function, "name")))];
+    }
 
-    public static SqlVocabulary Of(SqlCatalog catalog, IReadOnlyList<string> functions) => new(
-        SqlWords.Phrases,
-        functions,
-        [.. catalog.Sources.Take(MaxSources).Select(source => new KnownSource(
-            source.Name,
-            source.InSql,
-            source.IsTable ? "table" : "stream",
-            [.. source.Columns.Select(column => new KnownColumn(SqlNames.Quoted(column.Name), column.Type))]))]);
+    public static SqlVocabulary Of(SqlCatalog catalog, IReadOnlyList<string> functions) =>
+        new(SqlWords.Phrases, functions, [.. catalog.Sources.Take(MaxSources).Select(ToKnownSource)]);
+
+    private static KnownSource ToKnownSource(CatalogSource source)
+    {
+        var kind = source.IsTable ? "table" : "stream";
+        var columns = source.Columns.Select(column => new KnownColumn(SqlNames.Quoted(column.Name), column.Type));
+        return new KnownSource(source.Name, source.InSql, kind, [.. columns]);
+    }
 }
 
 /// <param name="InSql">The name as written in a statement.</param>

@@ -74,10 +74,19 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
     {
         try
         {
-            await (
-                Asks().IsMatch(statement) ? QueryAsync(cancellation)
-                    : Prints().IsMatch(statement) ? PrintAsync(cancellation)
-                    : ExecuteAsync(cancellation));
+            if (Asks().IsMatch(statement))
+            {
+                await QueryAsync(cancellation);
+            }
+            else if (Prints().IsMatch(statement))
+            {
+                await PrintAsync(cancellation);
+            }
+            else
+            {
+                await ExecuteAsync(cancellation);
+            }
+
             _isComplete = true;
             return true;
         }
@@ -109,13 +118,15 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
     {
         var isComplete = _isComplete;
         var output = Output;
-        if (!IsPushQuery && Asks().IsMatch(statement) && (output.IsCut || output.Rows.Any(row => row.Any(value => value?.Length > MaxValueLength))))
+        var isPullQuery = !IsPushQuery && Asks().IsMatch(statement);
+        if (isPullQuery && IsTruncated(output))
         {
             return await ExportAllAsync(destination, format, cancellation);
         }
 
         var file = new ResultFile(destination, format, output.Columns);
-        foreach (var row in IsPushQuery ? output.Rows.Reverse() : output.Rows)
+        var oldestFirst = IsPushQuery ? output.Rows.Reverse() : output.Rows;
+        foreach (var row in oldestFirst)
         {
             file.TryAdd(row, MaxValueLength);
         }
@@ -123,6 +134,9 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
         file.End(lacksRows: !isComplete || output.IsCut || output.Rows.Count < output.Count);
         return file;
     }
+
+    private static bool IsTruncated(StatementOutput output) =>
+        output.IsCut || output.Rows.Any(row => row.Any(value => value?.Length > MaxValueLength));
 
     private async Task<ResultFile> ExportAllAsync(Stream destination, ResultFormat format, CancellationToken cancellation)
     {
@@ -174,10 +188,10 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
     {
         foreach (var result in await sql.ExecuteAsync(statement, cancellation))
         {
-            if (SqlResponses.TableOf(result) is var (columns, rows))
+            if (SqlResponses.TableOf(result) is { } table)
             {
-                Begin(columns);
-                foreach (var row in rows)
+                Begin(table.Columns);
+                foreach (var row in table.Rows)
                 {
                     Add(row);
                 }
@@ -206,7 +220,8 @@ public sealed partial class StatementRun(SqlClient sql, string statement)
         {
             if (!IsPushQuery && IsFull)
             {
-                return !(_isCut = true);
+                _isCut = true;
+                return false;
             }
 
             _count++;

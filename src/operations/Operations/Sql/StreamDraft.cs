@@ -26,7 +26,7 @@ public sealed partial record StreamDraft(string Name, string Statement, int Reco
         var keys = records.Select(record => record.Key).OfType<ShownPart>()
             .Select(key => key.Window is null ? key : new ShownPart(PartFormat.Hex, "", key.Bytes)).ToList();
         // A few damaged records must not decide the format.
-        var values = records.Select(record => record.Value).OfType<ShownPart>().GroupBy(value => value.Format).MaxBy(alike => alike.Count())?.ToList()
+        var values = records.Select(record => record.Value).OfType<ShownPart>().GroupBy(value => value.Format).MaxBy(group => group.Count())?.ToList()
             ?? [];
         var keySchema = await SchemaOfAsync(topic, "KEY", keys, records.Count == 0, registry, cancellation).ConfigureAwait(false);
         var valueSchema = await SchemaOfAsync(topic, "VALUE", values, values.Count == 0, registry, cancellation).ConfigureAwait(false);
@@ -35,19 +35,32 @@ public sealed partial record StreamDraft(string Name, string Statement, int Reco
             return null;
         }
 
-        List<string> columns = keySchema is null && keys.Count > 0 ? [$"ROWKEY {PlainTypeOf(keys)} KEY"] : [];
+        var columns = new List<string>();
+        if (keySchema is null && keys.Count > 0)
+        {
+            columns.Add($"ROWKEY {PlainTypeOf(keys)} KEY");
+        }
+
         var fields = valueSchema is null ? FieldsOf(values) : [];
-        columns.AddRange(valueSchema is null && fields.Count == 0 ? [$"ROWVAL {PlainTypeOf(values)}"] : fields);
+        columns.AddRange(fields);
+        if (valueSchema is null && fields.Count == 0)
+        {
+            columns.Add($"ROWVAL {PlainTypeOf(values)}");
+        }
+
         var name = NameFor(topic);
         while (catalog.Sources.Any(source => source.Name == name))
         {
             name += "_STREAM";
         }
 
-        var list = columns.Count == 0 ? "" : $" (\n  {string.Join(",\n  ", columns)}\n)";
-        var formats = $"{keySchema ?? "KEY_FORMAT='KAFKA'"}, {valueSchema ?? $"VALUE_FORMAT='{(fields.Count > 0 ? "JSON" : "KAFKA")}'"}";
-        return new StreamDraft(
-            name, $"CREATE STREAM `{name}`{list} WITH (KAFKA_TOPIC='{topic}', {formats});", valueSchema is null ? values.Count : 0);
+        var columnList = columns.Count == 0 ? "" : $" (\n  {string.Join(",\n  ", columns)}\n)";
+        var guessedFormat = fields.Count > 0 ? "JSON" : "KAFKA";
+        var keyProperties = keySchema ?? "KEY_FORMAT='KAFKA'";
+        var valueProperties = valueSchema ?? $"VALUE_FORMAT='{guessedFormat}'";
+        var statement = $"CREATE STREAM `{name}`{columnList} WITH (KAFKA_TOPIC='{topic}', {keyProperties}, {valueProperties});";
+        var sampledRecords = valueSchema is null ? values.Count : 0;
+        return new StreamDraft(name, statement, sampledRecords);
     }
 
     /// <summary>The topic that a statement reads as if it were a stream; null if there is none.</summary>
@@ -84,23 +97,41 @@ public sealed partial record StreamDraft(string Name, string Statement, int Reco
         }
     }
 
-    private static List<string> FieldsOf(List<ShownPart> values) =>
-    [
-        .. JsonColumns.Of(values.Where(value => value is { Format: PartFormat.Json, IsCut: false })
-            .Select(value =>
+    private static List<string> FieldsOf(List<ShownPart> values)
+    {
+        var objects = new List<JsonElement>();
+        foreach (var value in values.Where(value => value is { Format: PartFormat.Json, IsCut: false }))
+        {
+            using var json = value.ParseJson();
+            if (json.RootElement.ValueKind == JsonValueKind.Object)
             {
-                using var json = value.ParseJson();
-                return json.RootElement.Clone();
-            })
-            .Where(json => json.ValueKind == JsonValueKind.Object)),
-    ];
+                objects.Add(json.RootElement.Clone());
+            }
+        }
+
+        return [.. JsonColumns.Of(objects)];
+    }
 
     /// <summary>The type that reads all parts in the format KAFKA.</summary>
-    private static string PlainTypeOf(List<ShownPart> parts) =>
-        parts.TrueForAll(part => part.Format is PartFormat.Text or PartFormat.Json) ? "STRING"
-            : parts.TrueForAll(part => part.Bytes == sizeof(int)) ? "INT"
-            : parts.TrueForAll(part => part is { Bytes: sizeof(long), Format: PartFormat.Integer }) ? "BIGINT"
-            : "BYTES";
+    private static string PlainTypeOf(List<ShownPart> parts)
+    {
+        if (parts.TrueForAll(part => part.Format is PartFormat.Text or PartFormat.Json))
+        {
+            return "STRING";
+        }
+
+        if (parts.TrueForAll(part => part.Bytes == sizeof(int)))
+        {
+            return "INT";
+        }
+
+        if (parts.TrueForAll(part => part is { Bytes: sizeof(long), Format: PartFormat.Integer }))
+        {
+            return "BIGINT";
+        }
+
+        return "BYTES";
+    }
 
     [GeneratedRegex(@"\b(?:FROM|JOIN)\s+[`""']?([\w.-]+)", RegexOptions.IgnoreCase)]
     private static partial Regex Sources();

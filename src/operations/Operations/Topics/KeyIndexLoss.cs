@@ -3,7 +3,7 @@ using Milena.Model;
 
 namespace Milena.Operations.Topics;
 
-/// <summary>Finds the change of settings that takes a topic's key index for good: with several partitions, it cannot be turned on again.</summary>
+/// <summary>Detects a config change that removes a topic's key index permanently: with several partitions, it cannot be turned on again.</summary>
 public static class KeyIndexLoss
 {
     /// <returns>What is lost, as sentences; null for other changes.</returns>
@@ -23,11 +23,18 @@ public static class KeyIndexLoss
 
         // A user may change settings without the right to see the partitions, and is then warned too.
         var topics = await admin.DescribeTopicsAsync([resource.Name], cancellation: cancellation).ConfigureAwait(false);
-        return topics.Values.GetValueOrDefault(resource.Name)?.Partitions.Count == 1
-            ? null
-            : $"This ends reads and conditional appends by key in '{resource.Name}'. A topic with several partitions cannot get its key index back.";
+        if (topics.Values.GetValueOrDefault(resource.Name)?.Partitions.Count == 1)
+        {
+            return null;
+        }
+
+        return $"This ends reads and conditional appends by key in '{resource.Name}'. A topic with several partitions cannot get its key index back.";
     }
 
-    private static bool TurnsOff(ConfigChange change) =>
-        change.Name == KeyIndexes.Setting && (change.Value is null || (bool.TryParse(change.Value, out var isOn) && !isOn));
+    private static bool TurnsOff(ConfigChange change)
+    {
+        var isReset = change.Value is null;
+        var isSetToFalse = bool.TryParse(change.Value, out var isOn) && !isOn;
+        return change.Name == KeyIndexes.Setting && (isReset || isSetToFalse);
+    }
 }

@@ -37,7 +37,8 @@ internal sealed class PendingSchedules(MilenaClient client, string topic, int fi
         var maxBytes = firstPassBytes;
         do
         {
-            (var pending, from) = await PassAsync(windows, from, maxBytes, cancellation).ConfigureAwait(false);
+            var (pending, dropped) = await PassAsync(windows, from, maxBytes, cancellation).ConfigureAwait(false);
+            from = dropped;
             found.AddRange(pending.Take(maxCount - found.Count));
             maxBytes = Math.Min(2 * maxBytes, MaxPassBytes);
         }
@@ -80,7 +81,9 @@ internal sealed class PendingSchedules(MilenaClient client, string topic, int fi
             }
 
             var schedule = new PendingSchedule(dueMs, record.Partition, record.Offset, key);
-            if ((from is null || Order.Compare(schedule, from) >= 0) && (dropped is null || Order.Compare(schedule, dropped) < 0))
+            var isInEarlierPass = from is not null && Order.Compare(schedule, from) < 0;
+            var isInLaterPass = dropped is not null && Order.Compare(schedule, dropped) >= 0;
+            if (!isInEarlierPass && !isInLaterPass)
             {
                 candidates.Add(schedule);
                 byKey[id] = schedule;

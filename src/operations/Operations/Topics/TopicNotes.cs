@@ -23,9 +23,10 @@ public static class TopicNotes
 
         /// <param name="note">Blank to remove it.</param>
         /// <exception cref="ClientException">The note is too long, or this client may not change the topic's settings.</exception>
-        public Task WriteNoteAsync(string topic, string note, CancellationToken cancellation = default) => admin.AlterConfigsAsync(
-            ConfigResource.Topic(topic),
-            [string.IsNullOrWhiteSpace(note) ? ConfigChange.Reset(Setting) : ConfigChange.Set(Setting, note.Trim())],
-            cancellation: cancellation);
+        public Task WriteNoteAsync(string topic, string note, CancellationToken cancellation = default)
+        {
+            var change = string.IsNullOrWhiteSpace(note) ? ConfigChange.Reset(Setting) : ConfigChange.Set(Setting, note.Trim());
+            return admin.AlterConfigsAsync(ConfigResource.Topic(topic), [change], cancellation: cancellation);
+        }
     }
 }

@@ -39,18 +39,26 @@ public sealed record TopicQuery(
         var candidates = cluster.Topics
             .Where(topic => topic.Name.StartsWith(Prefix, StringComparison.Ordinal) && (!OnlyUnhealthy || !topic.Health.IsHealthy))
             .ToList();
-        var searched = string.IsNullOrEmpty(Search) ? null : await NotesOfAsync(candidates).ConfigureAwait(false);
-        var matching = candidates.FindAll(topic => searched is null || Matches(topic.Name) || Matches(searched.GetValueOrDefault(topic.Name, "")));
+        var matching = candidates;
+        IReadOnlyDictionary<string, string>? notes = null;
+        if (!string.IsNullOrEmpty(Search))
+        {
+            notes = await ReadNotesAsync(candidates).ConfigureAwait(false);
+            matching = candidates.FindAll(topic => Matches(topic.Name) || Matches(notes.GetValueOrDefault(topic.Name, "")));
+        }
+
         var wanted = IncludeInternal ? matching : matching.FindAll(topic => !topic.IsInternal);
         var page = Sort(wanted).Skip(Skip).Take(Take).ToList();
-        var notes = searched ?? await NotesOfAsync(page).ConfigureAwait(false);
+        notes ??= await ReadNotesAsync(page).ConfigureAwait(false);
         var settings = await admin.DescribeConfigsAsync(page.Select(topic => ConfigResource.Topic(topic.Name)), cancellation: cancellation)
             .ConfigureAwait(false);
-        return new TopicPage(wanted.Count, matching.Count - wanted.Count, [.. page.Select(topic => new TopicRow(
-            topic,
-            // A topic that was deleted since the survey has none.
-            settings.Values.TryGetValue(ConfigResource.Topic(topic.Name), out var all) ? OwnOf(all) : [],
-            notes.GetValueOrDefault(topic.Name, "")))])
+        var rows = page.Select(topic =>
+        {
+            // A topic that was deleted since the survey has no settings.
+            var ownSettings = settings.Values.TryGetValue(ConfigResource.Topic(topic.Name), out var all) ? OwnOf(all) : [];
+            return new TopicRow(topic, ownSettings, notes.GetValueOrDefault(topic.Name, ""));
+        });
+        return new TopicPage(wanted.Count, matching.Count - wanted.Count, [.. rows])
         {
             CheckedAt = cluster.At,
             Partitions = wanted.Sum(topic => topic.Partitions),
@@ -58,7 +66,7 @@ public sealed record TopicQuery(
             Prefixes = wanted.Count > Take ? PrefixesOf(wanted) : [],
         };
 
-        Task<IReadOnlyDictionary<string, string>> NotesOfAsync(List<TopicState> topics) =>
+        Task<IReadOnlyDictionary<string, string>> ReadNotesAsync(List<TopicState> topics) =>
             admin.ReadNotesAsync(topics.Select(topic => topic.Name), cancellation);
     }
 
@@ -69,10 +77,10 @@ public sealed record TopicQuery(
     /// <summary>The most frequent beginnings of names, up to the first separator behind what all names share.</summary>
     private static List<KeyValuePair<string, int>> PrefixesOf(List<TopicState> topics)
     {
-        var shared = topics.Min(topic => topic.Name.AsSpan().CommonPrefixLength(topics[0].Name));
+        var commonLength = topics.Min(topic => topic.Name.AsSpan().CommonPrefixLength(topics[0].Name));
         return
         [
-            .. topics.Select(topic => topic.Name[..(topic.Name.IndexOfAny(Separators, shared) + 1)])
+            .. topics.Select(topic => topic.Name[..(topic.Name.IndexOfAny(Separators, commonLength) + 1)])
                 .CountBy(prefix => prefix)
                 .Where(prefix => prefix is { Key.Length: > 0, Value: > 1 })
                 .OrderByDescending(prefix => prefix.Value)
@@ -85,7 +93,7 @@ public sealed record TopicQuery(
 
     private IEnumerable<TopicState> Sort(IEnumerable<TopicState> topics)
     {
-        Func<TopicState, double>? number = Order switch
+        Func<TopicState, double>? sortKey = Order switch
         {
             TopicOrder.Partitions => topic => topic.Partitions,
             TopicOrder.Records => topic => topic.Records,
@@ -95,12 +103,12 @@ public sealed record TopicQuery(
         };
 
         // The topics arrive ordered by name, and the stable sort keeps that order among equals. The default order has the worst first.
-        return (number, IsDescending) switch
+        return (sortKey, IsDescending) switch
         {
             (null, false) => topics.OrderBy(topic => (topic.Health.IsHealthy, topic.Health.Worst)),
             (null, true) => topics.Reverse(),
-            (_, false) => topics.OrderBy(number),
-            _ => topics.OrderByDescending(number),
+            (_, false) => topics.OrderBy(sortKey),
+            _ => topics.OrderByDescending(sortKey),
         };
     }
 }

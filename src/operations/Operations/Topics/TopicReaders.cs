@@ -10,11 +10,18 @@ namespace Milena.Operations.Topics;
 public sealed record TopicReader(string Group, string State, IReadOnlyDictionary<int, long> Committed)
 {
     /// <summary>How many records of the topic the group has not read yet, not counting partitions whose end offset is unknown.</summary>
-    public long LagIn(TopicDetails topic) =>
-        topic.Partitions.Sum(partition =>
-            partition.End is { } end && Committed.TryGetValue(partition.State.Partition, out var next)
-                ? Math.Max(0, end - Math.Max(next, partition.First ?? 0))
-                : 0);
+    public long LagIn(TopicDetails topic) => topic.Partitions.Sum(GetPartitionLag);
+
+    private long GetPartitionLag(PartitionDetails partition)
+    {
+        if (partition.End is not { } end || !Committed.TryGetValue(partition.State.Partition, out var committed))
+        {
+            return 0;
+        }
+
+        var firstUnread = Math.Max(committed, partition.First ?? 0);
+        return Math.Max(0, end - firstUnread);
+    }
 }
 
 public static class TopicReaders

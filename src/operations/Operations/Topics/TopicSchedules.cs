@@ -22,21 +22,27 @@ public sealed record TopicSchedules(string Target, IReadOnlyList<ScheduleFacts> 
     /// <returns>Null for a topic that is no schedule topic.</returns>
     public static async Task<TopicSchedules?> ReadAsync(AdminClient admin, TopicDetails topic, CancellationToken cancellation = default)
     {
-        var settings = await ReadAsync(admin, ConfigResource.Topic(topic.Name), Schedules.TargetSetting, cancellation).ConfigureAwait(false);
+        var settings = await ReadSettingAsync(admin, ConfigResource.Topic(topic.Name), Schedules.TargetSetting, cancellation).ConfigureAwait(false);
         if (settings?.GetValueOrDefault(Schedules.TargetSetting)?.Value is not { Length: > 0 } target)
         {
             return null;
         }
 
         var leaders = topic.Partitions.Select(partition => partition.State.Leader).OfType<int>().Distinct();
-        var reports = await Task.WhenAll(leaders.Select(leader => ResponseTimeout.OrNullAsync(
-            within => ReadAsync(admin, ConfigResource.Broker(leader), NodeReports.Schedules, within), Timeout, cancellation))).ConfigureAwait(false);
+        var requests = leaders.Select(leader => ResponseTimeout.OrNullAsync(
+            deadline => ReadSettingAsync(admin, ConfigResource.Broker(leader), NodeReports.Schedules, deadline),
+            Timeout,
+            cancellation));
+        var reports = await Task.WhenAll(requests).ConfigureAwait(false);
         var partitions = reports.OfType<IReadOnlyDictionary<string, ConfigEntry>>()
             .SelectMany(report => NodeReport.Read<ScheduleFacts[]>(report, NodeReports.Schedules) ?? []);
         return new TopicSchedules(target, [.. partitions.Where(facts => facts.Topic == topic.Name).DistinctBy(facts => facts.Partition)]);
     }
 
-    private static async Task<IReadOnlyDictionary<string, ConfigEntry>?> ReadAsync(
-        AdminClient admin, ConfigResource resource, string name, CancellationToken cancellation) =>
-        (await admin.DescribeConfigsAsync([resource], [name], cancellation: cancellation).ConfigureAwait(false)).Values.GetValueOrDefault(resource);
+    private static async Task<IReadOnlyDictionary<string, ConfigEntry>?> ReadSettingAsync(
+        AdminClient admin, ConfigResource resource, string name, CancellationToken cancellation)
+    {
+        var results = await admin.DescribeConfigsAsync([resource], [name], cancellation: cancellation).ConfigureAwait(false);
+        return results.Values.GetValueOrDefault(resource);
+    }
 }

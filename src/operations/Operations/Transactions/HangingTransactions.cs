@@ -18,25 +18,25 @@ public static class HangingTransactions
         {
             var producers = await admin.DescribeProducersAsync(partitions, cancellation).ConfigureAwait(false);
             producers.ThrowIfFailed();
-            var open = producers.Values
+            var openTransactions = producers.Values
                 .SelectMany(pair =>
                     pair.Value.Where(producer => producer.TransactionStart is not null && producer.LastTimestamp < before)
                         .Select(producer => new HangingTransaction(pair.Key, producer)))
                 .ToList();
-            if (open.Count == 0)
+            if (openTransactions.Count == 0)
             {
                 return [];
             }
 
-            var writers = open.Select(transaction => transaction.Producer.ProducerId).ToHashSet();
-            var known = (await admin.ListTransactionsAsync(cancellation: cancellation).ConfigureAwait(false))
-                .Where(transaction => writers.Contains(transaction.ProducerId))
+            var producerIds = openTransactions.Select(transaction => transaction.Producer.ProducerId).ToHashSet();
+            var transactionalIds = (await admin.ListTransactionsAsync(cancellation: cancellation).ConfigureAwait(false))
+                .Where(transaction => producerIds.Contains(transaction.ProducerId))
                 .Select(transaction => transaction.TransactionalId)
                 .ToList();
-            var described = await admin.DescribeTransactionsAsync(known, cancellation).ConfigureAwait(false);
-            var looked = described.Values.Values.SelectMany(transaction =>
+            var described = await admin.DescribeTransactionsAsync(transactionalIds, cancellation).ConfigureAwait(false);
+            var knownToCoordinator = described.Values.Values.SelectMany(transaction =>
                 transaction.Partitions.Select(partition => (partition, transaction.ProducerId))).ToHashSet();
-            return [.. open.Where(transaction => !looked.Contains((transaction.Partition, transaction.Producer.ProducerId)))];
+            return [.. openTransactions.Where(transaction => !knownToCoordinator.Contains((transaction.Partition, transaction.Producer.ProducerId)))];
         }
     }
 }

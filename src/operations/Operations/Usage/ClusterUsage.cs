@@ -21,11 +21,20 @@ public sealed record ClusterUsage(DateTimeOffset At, IReadOnlyDictionary<int, Us
     public static async Task<ClusterUsage> ReadAsync(AdminClient admin, IEnumerable<BrokerFacts> brokers, CancellationToken cancellation)
     {
         var at = DateTimeOffset.UtcNow;
-        var histories = await Task.WhenAll(brokers.Select(async broker => (broker.Id, broker.Report?.Process is null
-            ? null
-            : await ResponseTimeout.OrNullAsync(within => ReadHistoryAsync(admin, broker.Id, within), Timeout, cancellation).ConfigureAwait(false))))
-            .ConfigureAwait(false);
+        var histories = await Task.WhenAll(brokers.Select(ReadBrokerAsync)).ConfigureAwait(false);
         return new ClusterUsage(at, histories.ToDictionary());
+
+        async Task<(int Id, UsageHistory? History)> ReadBrokerAsync(BrokerFacts broker)
+        {
+            if (broker.Report?.Process is null)
+            {
+                return (broker.Id, null);
+            }
+
+            var history = await ResponseTimeout.OrNullAsync(
+                deadline => ReadHistoryAsync(admin, broker.Id, deadline), Timeout, cancellation).ConfigureAwait(false);
+            return (broker.Id, history);
+        }
     }
 
     /// <summary>The sum over the brokers in equal steps, the oldest first.</summary>
@@ -37,7 +46,7 @@ public sealed record ClusterUsage(DateTimeOffset At, IReadOnlyDictionary<int, Us
         return
         [
             .. Enumerable.Range(0, count).Reverse()
-                .Select(back => ResourceUsage.Sum(Brokers.Values.Select(history => history?.Between(step * (back + 1), step * back))))
+                .Select(stepsAgo => ResourceUsage.Sum(Brokers.Values.Select(history => history?.Between(step * (stepsAgo + 1), step * stepsAgo))))
                 .OfType<ResourceUsage>(),
         ];
     }

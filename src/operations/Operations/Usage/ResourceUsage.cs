@@ -13,7 +13,12 @@ public sealed record ResourceUsage(
     public static ResourceUsage? Sum(IEnumerable<ResourceUsage?> brokers)
     {
         var known = brokers.OfType<ResourceUsage>().ToList();
-        return known.Count == 0 ? null : new ResourceUsage(
+        if (known.Count == 0)
+        {
+            return null;
+        }
+
+        return new ResourceUsage(
             known.Sum(usage => usage.RecordsInPerSecond),
             known.Sum(usage => usage.BytesInPerSecond),
             known.Sum(usage => usage.BytesOutPerSecond),

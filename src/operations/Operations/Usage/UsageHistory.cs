@@ -32,7 +32,14 @@ public sealed record UsageHistory(int Cores, ImmutableArray<UsageSample> Samples
         }
 
         var samples = Samples.Add(sample);
-        return this with { Samples = samples.Length > MaxSamples ? samples.RemoveAt(Enumerable.Range(1, MaxSamples - 1).MinBy(GapByAge)) : samples };
+        if (samples.Length > MaxSamples)
+        {
+            // Remove the sample that leaves the smallest gap for its age. The first and the last always stay.
+            var leastUseful = Enumerable.Range(1, MaxSamples - 1).MinBy(GapByAge);
+            samples = samples.RemoveAt(leastUseful);
+        }
+
+        return this with { Samples = samples };
 
         double GapByAge(int index) =>
             (double)(samples[index + 1].UptimeMs - samples[index - 1].UptimeMs) / (sample.UptimeMs - samples[index].UptimeMs);
@@ -44,7 +51,12 @@ public sealed record UsageHistory(int Cores, ImmutableArray<UsageSample> Samples
     {
         var fromMs = Math.Max(Samples[0].UptimeMs, (Uptime - fromAge).TotalMilliseconds);
         var untilMs = (Uptime - untilAge).TotalMilliseconds;
-        return untilMs <= fromMs ? null : new ResourceUsage(
+        if (untilMs <= fromMs)
+        {
+            return null;
+        }
+
+        return new ResourceUsage(
             PerSecond(sample => sample.RecordsIn),
             PerSecond(sample => sample.BytesIn),
             PerSecond(sample => sample.BytesOut),

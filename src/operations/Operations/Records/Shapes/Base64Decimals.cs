@@ -22,24 +22,34 @@ internal static class Base64Decimals
         }
 
         using var document = JsonDocument.Parse(RecordJson.Repair(json).ToArray(), new JsonDocumentOptions { MaxDepth = MaxDepth });
-        return JsonLocation.Rewrite(document.RootElement, [shape], NumberOf) is { IsEmpty: false } changed ? changed.Span : json;
+        var rewritten = JsonLocation.Rewrite(document.RootElement, [shape], NumberOf);
+        return rewritten.IsEmpty ? json : rewritten.Span;
     }
 
     /// <summary>Turns numbers into the decimal messages of a Protobuf schema, so that what is shown can be written again.</summary>
     /// <returns>Null if there is no such number.</returns>
     public static JsonDocument? ToMessages(JsonElement json, RegisteredSchema schema)
     {
-        if (schema.Schema is not ProtobufSchema
-            || Shapes.GetValue(schema, registeredSchema => new SchemaShape(registeredSchema, null)) is not { HasDecimals: true } shape)
+        if (schema.Schema is not ProtobufSchema)
+        {
+            return null;
+        }
+
+        var shape = Shapes.GetValue(schema, registeredSchema => new SchemaShape(registeredSchema, null));
+        if (!shape.HasDecimals)
         {
             return null;
         }
 
         try
         {
-            return JsonLocation.Rewrite(json, [shape], MessageOf) is { IsEmpty: false } changed
-                ? JsonDocument.Parse(changed, new JsonDocumentOptions { MaxDepth = MaxDepth })
-                : null;
+            var rewritten = JsonLocation.Rewrite(json, [shape], MessageOf);
+            if (rewritten.IsEmpty)
+            {
+                return null;
+            }
+
+            return JsonDocument.Parse(rewritten, new JsonDocumentOptions { MaxDepth = MaxDepth });
         }
         catch (InvalidOperationException)
         {
@@ -48,10 +58,16 @@ internal static class Base64Decimals
         }
     }
 
-    private static int? ScaleAt(JsonLocation place) =>
-        Array.Exists(place.Shapes, shape => shape is { IsText: true, DecimalScale: null })
-            ? null
-            : Array.Find(place.Shapes, shape => shape.DecimalScale is not null)?.DecimalScale;
+    private static int? ScaleAt(JsonLocation place)
+    {
+        var mayBePlainString = Array.Exists(place.Shapes, shape => shape is { IsText: true, DecimalScale: null });
+        if (mayBePlainString)
+        {
+            return null;
+        }
+
+        return Array.Find(place.Shapes, shape => shape.DecimalScale is not null)?.DecimalScale;
+    }
 
     private static string? NumberOf(JsonLocation place, JsonElement value)
     {
@@ -60,14 +76,18 @@ internal static class Base64Decimals
             return null;
         }
 
+        // A Protobuf decimal is a message that carries its own scale.
         if (value.ValueKind == JsonValueKind.Object && value.TryGetProperty("scale", out var places) && places.TryGetInt32(out scale))
         {
             value.TryGetProperty("value", out value);
         }
 
-        return value.ValueKind == JsonValueKind.String && value.TryGetBytesFromBase64(out var digits)
-            ? ExactNumber.Of(new BigInteger(digits, isBigEndian: true), scale)?.ToString()
-            : null;
+        if (value.ValueKind != JsonValueKind.String || !value.TryGetBytesFromBase64(out var digits))
+        {
+            return null;
+        }
+
+        return ExactNumber.Of(new BigInteger(digits, isBigEndian: true), scale)?.ToString();
     }
 
     private static string? MessageOf(JsonLocation place, JsonElement value)

@@ -30,11 +30,15 @@ internal sealed class FieldShape
     private FieldShape[] Reach()
     {
         HashSet<FieldShape> all = [this];
-        for (var open = new Stack<FieldShape>([this]); open.TryPop(out var shape);)
+        var pending = new Stack<FieldShape>([this]);
+        while (pending.TryPop(out var shape))
         {
-            foreach (var same in shape.Same.Where(all.Add))
+            foreach (var same in shape.Same)
             {
-                open.Push(same);
+                if (all.Add(same))
+                {
+                    pending.Push(same);
+                }
             }
         }
 

@@ -10,8 +10,12 @@ namespace Milena.Operations.Records.Shapes;
 internal sealed record JsonLocation(JsonLocation? Parent, string? Name, int Index, FieldShape[] Shapes)
 {
     /// <summary>As the metadata of a JSON Schema names it: <c>$.items[0].price</c>.</summary>
-    public string Path =>
-        Parent is null ? "$" : Name is null ? string.Create(CultureInfo.InvariantCulture, $"{Parent.Path}[{Index}]") : $"{Parent.Path}.{Name}";
+    public string Path => this switch
+    {
+        { Parent: null } => "$",
+        { Name: null } => string.Create(CultureInfo.InvariantCulture, $"{Parent.Path}[{Index}]"),
+        _ => $"{Parent.Path}.{Name}",
+    };
 
     /// <summary>Copies JSON, with other values at some places.</summary>
     /// <param name="replace">Returns the JSON that takes the place of a value, or null to keep the value and look into it.</param>
@@ -20,46 +24,46 @@ internal sealed record JsonLocation(JsonLocation? Parent, string? Name, int Inde
     {
         var buffer = new ArrayBufferWriter<byte>();
         var isChanged = false;
-        using (var to = new Utf8JsonWriter(buffer, RecordDecoder.PlainJson))
+        using (var writer = new Utf8JsonWriter(buffer, RecordDecoder.PlainJson))
         {
-            Copy(new JsonLocation(null, null, 0, [.. schemas.SelectMany(schema => schema.Root.All)]), json, to);
+            CopyValue(new JsonLocation(null, null, 0, [.. schemas.SelectMany(schema => schema.Root.All)]), json, writer);
         }
 
         return isChanged ? buffer.WrittenMemory : default;
 
-        void Copy(JsonLocation place, JsonElement value, Utf8JsonWriter to)
+        void CopyValue(JsonLocation place, JsonElement value, Utf8JsonWriter writer)
         {
-            if (replace(place, value) is { } other)
+            if (replace(place, value) is { } replacement)
             {
-                to.WriteRawValue(other);
+                writer.WriteRawValue(replacement);
                 isChanged = true;
             }
             else if (value.ValueKind == JsonValueKind.Object)
             {
-                to.WriteStartObject();
+                writer.WriteStartObject();
                 foreach (var member in value.EnumerateObject())
                 {
                     var name = member.Name;
-                    to.WritePropertyName(name);
-                    Copy(place.Member(name), member.Value, to);
+                    writer.WritePropertyName(name);
+                    CopyValue(place.Member(name), member.Value, writer);
                 }
 
-                to.WriteEndObject();
+                writer.WriteEndObject();
             }
             else if (value.ValueKind == JsonValueKind.Array)
             {
                 var index = 0;
-                to.WriteStartArray();
+                writer.WriteStartArray();
                 foreach (var item in value.EnumerateArray())
                 {
-                    Copy(new JsonLocation(place, null, index++, place.Shapes), item, to);
+                    CopyValue(new JsonLocation(place, null, index++, place.Shapes), item, writer);
                 }
 
-                to.WriteEndArray();
+                writer.WriteEndArray();
             }
             else
             {
-                value.WriteTo(to);
+                value.WriteTo(writer);
             }
         }
     }

@@ -62,7 +62,8 @@ internal sealed class SchemaShape
     {
         if (!_shapes.TryGetValue(source, out var shape))
         {
-            _shapes[source] = shape = new FieldShape();
+            shape = new FieldShape();
+            _shapes[source] = shape;
             _open.Enqueue(source);
         }
 
@@ -85,8 +86,15 @@ internal sealed class SchemaShape
                 break;
             case ProtoFieldShape field:
                 shape.Tags.AddRange(field.Tags);
-                shape.Others = field.IsMap ? ShapeOf(field.Message!.Fields[1]) : null;
-                shape.Same.AddRange(field is { IsMap: false, Message: { } inner } ? [ShapeOf(inner)] : []);
+                if (field.IsMap)
+                {
+                    shape.Others = ShapeOf(field.Message!.Fields[1]);
+                }
+                else if (field.Message is { } inner)
+                {
+                    shape.Same.Add(ShapeOf(inner));
+                }
+
                 break;
             case JsonData json:
                 FillJson(shape, json, ((JsonSchema)_schema.Schema).Document);
@@ -97,8 +105,15 @@ internal sealed class SchemaShape
     private void FillAvro(FieldShape shape, AvroType type)
     {
         shape.Tags.AddRange(TextsOf(type.Properties.GetValueOrDefault(TagsMember)));
-        shape.Others = type.Kind == AvroKind.Map ? ShapeOf(type.Parts[0]) : null;
-        shape.Same.AddRange(type.Kind == AvroKind.Map ? [] : type.Parts.Select(ShapeOf));
+        if (type.Kind == AvroKind.Map)
+        {
+            shape.Others = ShapeOf(type.Parts[0]);
+        }
+        else
+        {
+            shape.Same.AddRange(type.Parts.Select(ShapeOf));
+        }
+
         foreach (var field in type.Fields)
         {
             shape.Members[field.Name] = MemberOf(field, $"{type.Name!.Full}.{field.Name}");
@@ -114,7 +129,12 @@ internal sealed class SchemaShape
     {
         shape.IsAny = message.Form == ProtoForm.Any;
         shape.DecimalScale = message.Name == ProtoNames.Decimal ? 0 : null;
-        foreach (var field in message.Form == ProtoForm.Fields ? message.Fields : [])
+        if (message.Form != ProtoForm.Fields)
+        {
+            return;
+        }
+
+        foreach (var field in message.Fields)
         {
             shape.Members[field.JsonName.ToString()] = MemberOf(field, $"{message.Name}.{field.Name}");
             shape.Members.TryAdd(field.Name, ShapeOf(field));
@@ -143,17 +163,17 @@ internal sealed class SchemaShape
             document.TargetOf(json),
             document.DynamicTargetOf(json),
             .. SamePlace.Select(keyword => json[keyword]).SelectMany(data => data is { Kind: JsonKind.Array } ? data.Items : [data!]),
-            .. MembersOf("dependentSchemas").Concat(MembersOf("dependencies")),
+            .. GetSubschemas("dependentSchemas").Concat(GetSubschemas("dependencies")),
         ];
         shape.Same.AddRange(same.OfType<JsonData>().Select(ShapeOf));
         // Patterns are not evaluated: the schema of a pattern counts for every member.
-        shape.Same.AddRange(MembersOf("patternProperties").Select(member => new FieldShape { Others = ShapeOf(member) }));
+        shape.Same.AddRange(GetSubschemas("patternProperties").Select(member => new FieldShape { Others = ShapeOf(member) }));
         shape.Others = (json["additionalProperties"] ?? json["unevaluatedProperties"]) is { } others ? ShapeOf(others) : null;
         foreach (var (name, member) in json["properties"]?.Members ?? [])
         {
             shape.Members[name] = ShapeOf(member);
         }
 
-        IEnumerable<JsonData> MembersOf(string keyword) => json[keyword]?.Members.Values ?? Enumerable.Empty<JsonData>();
+        IEnumerable<JsonData> GetSubschemas(string keyword) => json[keyword]?.Members.Values ?? Enumerable.Empty<JsonData>();
     }
 }

@@ -7,7 +7,7 @@ internal sealed class JsonSchemaOutline(JsonSchemaDocument document)
 {
     public List<OutlineType> TypesIn(JsonData schema) =>
     [
-        .. Reachable(schema, outer => Merged(outer).SelectMany(part => BranchesOf(part).Concat(ItemsOf(part)).Concat(ValuesOf(part))))
+        .. Reachable(schema, GetNestedSchemas)
             .Where(candidate => Merged(candidate).Exists(HasProperties))
             .Select(type => new OutlineType(NameOf(type), DefinitionOf(type), FieldsOf(type)))
             .DistinctBy(type => type.Definition),
@@ -39,6 +39,9 @@ internal sealed class JsonSchemaOutline(JsonSchemaDocument document)
     private static IEnumerable<JsonData> ValuesOf(JsonData schema) => Listed(schema, "patternProperties")
         .SelectMany(patterns => patterns.Members.Values).Concat(Listed(schema, "additionalProperties")).Where(value => value.Kind == JsonKind.Object);
 
+    private IEnumerable<JsonData> GetNestedSchemas(JsonData schema) =>
+        Merged(schema).SelectMany(part => BranchesOf(part).Concat(ItemsOf(part)).Concat(ValuesOf(part)));
+
     private JsonData? TargetOf(JsonData schema) => document.TargetOf(schema) ?? document.DynamicTargetOf(schema);
 
     /// <summary>The schema, and those that apply together with it through <c>$ref</c> and <c>allOf</c>.</summary>
@@ -50,7 +53,8 @@ internal sealed class JsonSchemaOutline(JsonSchemaDocument document)
     {
         var parts = Merged(type);
         var required = parts.SelectMany(part => Listed(part, "required")).Select(name => name.Text).ToHashSet();
-        foreach (var (name, schema) in parts.Where(HasProperties).SelectMany(part => part["properties"]!.Members).DistinctBy(member => member.Key))
+        var properties = parts.Where(HasProperties).SelectMany(part => part["properties"]!.Members);
+        foreach (var (name, schema) in properties.DistinctBy(member => member.Key))
         {
             var merged = Merged(schema);
             var constraints = Reachable(schema, part => Merged(part).Concat(BranchesOf(part)).Concat(ItemsOf(part)));

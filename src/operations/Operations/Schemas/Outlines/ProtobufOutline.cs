@@ -13,21 +13,27 @@ internal sealed class ProtobufOutline(ProtobufSchema schema)
     private OutlineField FieldOf(ProtoType owner, ProtoField field)
     {
         var type = ProtoTypes.Scalars.Contains(field.Type) ? null : schema.Shapes.FindType(field.Type, owner.FullName);
-        var name = field.KeyType is { } key ? $"map<{key}, {field.Type}>" : $"{field.Label} {field.Type}".TrimStart();
-        var oneOf = owner.Message!.OneOfs.Find(candidate => candidate.Fields.Contains(field));
-        var value = OptionOf(field, "default");
+        var defaultValue = OptionOf(field, "default");
+        var defaultText = defaultValue?.Text is { } text ? $"\"{text}\"" : defaultValue?.Word;
         var doc = OptionOf(field, $"{ProtoNames.MetaOption}.doc")
             ?? OptionOf(field, ProtoNames.MetaOption)?.Members?.FirstOrDefault(member => member.Name == "doc").Value;
-        return new OutlineField(field.Name, oneOf is null ? name : $"{name} (oneof {oneOf.Name})")
+        return new OutlineField(field.Name, FormatTypeName(owner, field))
         {
             Number = field.Number,
             IsRequired = schema.Shapes.Find(owner.FullName)?.Find(field.Number)?.IsRequired == true,
-            Default = value?.Text is { } text ? $"\"{text}\"" : value?.Word,
+            Default = defaultText,
             Description = doc?.Text,
             Symbols = [.. type?.Enum?.Constants.Select(constant => constant.Name) ?? []],
             // Well-known types, such as Timestamp, are read as single values.
             Nested = type?.Message is null || type.FullName.StartsWith("google.protobuf.", StringComparison.Ordinal) ? [] : [TypeOf(type)],
         };
+    }
+
+    private static string FormatTypeName(ProtoType owner, ProtoField field)
+    {
+        var name = field.KeyType is { } key ? $"map<{key}, {field.Type}>" : $"{field.Label} {field.Type}".TrimStart();
+        var oneOf = owner.Message!.OneOfs.Find(candidate => candidate.Fields.Contains(field));
+        return oneOf is null ? name : $"{name} (oneof {oneOf.Name})";
     }
 
     private static ProtoValue? OptionOf(ProtoField field, string name) => field.Options.FirstOrDefault(option => option.Name == name)?.Value;
