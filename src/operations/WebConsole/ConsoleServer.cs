@@ -33,7 +33,13 @@ public sealed class ConsoleServer : IAsyncDisposable
     {
         var server = new ConsoleServer(others ?? []);
         logs ??= NullLoggerFactory.Instance;
-        var signOn = sso is null ? null : new SingleSignOn(sso, security?.Logins ?? throw new ArgumentNullException(nameof(security)), logs);
+        SingleSignOn? signOn = null;
+        if (sso is not null)
+        {
+            var logins = security?.Logins ?? throw new ArgumentNullException(nameof(security));
+            signOn = new SingleSignOn(sso, logins, logs);
+        }
+
         server._host = await HttpHost.StartAsync(
             listen, ConsolePages.Api(server._cluster, security?.Logins, signOn), logs, security: security);
         return server;

@@ -34,8 +34,15 @@ public sealed class ReadOnlyTransport(ITransport inner) : ITransport
         public short VersionOf(ApiKey key) => inner.VersionOf(key);
 
         public Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
-            where T : IResponseMessage =>
-            OnlyReads(key) ? inner.AskAsync<T>(key, request, timeout, cancellation) : Task.FromException<Answer<T>>(Rejection());
+            where T : IResponseMessage
+        {
+            if (!OnlyReads(key))
+            {
+                return Task.FromException<Answer<T>>(Rejection());
+            }
+
+            return inner.AskAsync<T>(key, request, timeout, cancellation);
+        }
 
         public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) => Task.FromException(Rejection());
 

@@ -60,7 +60,19 @@ internal sealed class ClusterAccess(ConsoleCluster cluster, AuthenticationStateP
     /// <summary>For the HTTP APIs of the other services.</summary>
     public HttpClient Http => View.Http;
 
-    private UserClusterSession Home => cluster.Common ?? (_share ??= cluster.Rent(UserOf(authentication))).Value;
+    private UserClusterSession Home
+    {
+        get
+        {
+            if (cluster.Common is { } common)
+            {
+                return common;
+            }
+
+            _share ??= cluster.Rent(UserOf(authentication));
+            return _share.Value;
+        }
+    }
 
     private UserClusterSession View => Entered ?? throw new InvalidOperationException("The user may not enter this cluster.");
 
@@ -72,23 +84,38 @@ internal sealed class ClusterAccess(ConsoleCluster cluster, AuthenticationStateP
         var open => IsOperator ? cluster.ViewOf(open) : null,
     };
 
-    private bool IsOperator => Home.Clients.Rules is var (authorizer, (principal, host))
-        ? authorizer.IsAllowed(principal, host, Operation.Alter, Resource.Cluster)
-        : HomeUser is null;
+    private bool IsOperator
+    {
+        get
+        {
+            if (Home.Clients.Rules is not { Authorizer: var authorizer, Requester: { } requester })
+            {
+                return HomeUser is null;
+            }
+
+            return authorizer.IsAllowed(requester.Principal, requester.Host, Operation.Alter, Resource.Cluster);
+        }
+    }
 
     /// <summary>Logs this window in at <see cref="Other"/>.</summary>
     /// <exception cref="ClientException">The cluster refuses the login, or does not respond.</exception>
     public async Task LogInAsync(NetworkCredential login)
     {
-        var view = new UserClusterSession(Other!.Connect(login), ownsClient: true);
+        var session = new UserClusterSession(Other!.Connect(login), ownsClient: true);
         try
         {
-            await view.Clients.Client.Admin.DescribeClusterAsync(cancellation: Closing);
-            _loggedIn ??= _isDisposed ? null : view;
+            await session.Clients.Client.Admin.DescribeClusterAsync(cancellation: Closing);
+            if (!_isDisposed)
+            {
+                _loggedIn ??= session;
+            }
         }
         finally
         {
-            await (_loggedIn == view ? ValueTask.CompletedTask : view.DisposeAsync());
+            if (_loggedIn != session)
+            {
+                await session.DisposeAsync();
+            }
         }
     }
 
@@ -113,25 +140,32 @@ internal sealed class ClusterAccess(ConsoleCluster cluster, AuthenticationStateP
     }
 
     /// <summary>The identity that passes the user from the opening request to the pages.</summary>
-    public static ClaimsPrincipal IdentityOf(Requester user, SsoGrant? grant) => new(new ClaimsIdentity(
+    public static ClaimsPrincipal IdentityOf(Requester user, SsoGrant? grant)
+    {
+        List<Claim> claims =
         [
             new Claim(ClaimTypes.Name, user.Principal.ToString()),
             new Claim(HostClaim, user.Host),
             .. user.Principal.Groups.Select(group => new Claim(GroupClaim, group)),
-            .. grant is null ? [] : new[] { new Claim(SsoGrant.Claim, grant.Id) },
-        ],
-        "HTTP"));
+        ];
+        if (grant is not null)
+        {
+            claims.Add(new Claim(SsoGrant.Claim, grant.Id));
+        }
+
+        return new(new ClaimsIdentity(claims, "HTTP"));
+    }
 
     private static Requester UserOf(AuthenticationStateProvider authentication)
     {
-        if (authentication.GetAuthenticationStateAsync() is not {
-            IsCompletedSuccessfully: true,
-            Result.User: { Identity: { IsAuthenticated: true, Name: { } name } } user
-        })
+        var state = authentication.GetAuthenticationStateAsync();
+        var user = state.IsCompletedSuccessfully ? state.Result.User : null;
+        if (user?.Identity is not { IsAuthenticated: true, Name: { } name })
         {
             throw new InvalidOperationException("The page was opened without a login.");
         }
 
-        return new Requester(Principal.Parse(name).In(user.FindAll(GroupClaim).Select(claim => claim.Value)), user.FindFirst(HostClaim)!.Value);
+        var groups = user.FindAll(GroupClaim).Select(claim => claim.Value);
+        return new Requester(Principal.Parse(name).In(groups), user.FindFirst(HostClaim)!.Value);
     }
 }

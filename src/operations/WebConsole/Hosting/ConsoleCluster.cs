@@ -67,8 +67,16 @@ internal sealed class ConsoleCluster : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         _closing.Dispose();
-        await (_common?.DisposeAsync() ?? ValueTask.CompletedTask);
-        await (_users?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_common is { } common)
+        {
+            await common.DisposeAsync();
+        }
+
+        if (_users is { } users)
+        {
+            await users.DisposeAsync();
+        }
+
         foreach (var view in _withoutLogins.Values.Where(view => view.IsValueCreated))
         {
             await view.Value.DisposeAsync();

@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Components.Server;
 using Microsoft.AspNetCore.DataProtection.KeyManagement;
 using Microsoft.AspNetCore.DataProtection.XmlEncryption;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Milena.Http;
 using Milena.Security;
@@ -20,7 +21,18 @@ internal static class ConsolePages
 
     /// <param name="logins">Null where the console asks for no login.</param>
     /// <param name="sso">Null without single sign-on.</param>
-    public static HttpApi Api(ConsoleCluster cluster, IHttpLogins? logins, SingleSignOn? sso) => new("console", [], routes =>
+    public static HttpApi Api(ConsoleCluster cluster, IHttpLogins? logins, SingleSignOn? sso) =>
+        new("console", [], routes => MapRoutes(routes, logins, sso))
+        {
+            NeedsClusterRights = true,
+            Pages = new PageHosting(services => AddServices(services, cluster, sso), UsePageMiddleware)
+            {
+                PublicUrl = sso?.Url,
+                UseFirst = application => UseEarlyMiddleware(application, cluster, sso),
+            },
+        };
+
+    private static void MapRoutes(IEndpointRouteBuilder routes, IHttpLogins? logins, SingleSignOn? sso)
     {
         EmbeddedFiles.Map(routes);
         Logout.Map(routes, logins?.Challenges ?? []);
@@ -29,54 +41,56 @@ internal static class ConsolePages
         routes.MapRazorComponents<App>()
             .AddInteractiveServerRenderMode(options => options.ContentSecurityFrameAncestorsPolicy = "'none'")
             .WithMetadata(new ClusterRight(Operation.Describe));
-    })
+    }
+
+    private static void AddServices(IServiceCollection services, ConsoleCluster cluster, SingleSignOn? sso)
     {
-        NeedsClusterRights = true,
-        Pages = new PageHosting(
-            services =>
-            {
-                services.AddSingleton(cluster);
-                services.AddScoped<ClusterAccess>();
-                sso?.AddServices(services);
-                // Allow large messages: schemas and records are pasted whole, and a browser sends each text in one message.
-                services.AddRazorComponents().AddInteractiveServerComponents().AddHubOptions(options =>
-                {
-                    options.MaximumReceiveMessageSize = MaxMessageLength;
-                    // console.js assumes that the node has stopped after three intervals without a message.
-                    options.KeepAliveInterval = TimeSpan.FromSeconds(5);
-                });
-                services.Configure<CircuitOptions>(options =>
-                {
-                    // Limit how many disconnected pages keep their state on the node, and for how long.
-                    options.DisconnectedCircuitMaxRetained = 20;
-                    options.DisconnectedCircuitRetentionPeriod = TimeSpan.FromMinutes(1);
-                });
-                services.AddMudServices(options => options.SnackbarConfiguration.PositionClass = Defaults.Classes.Position.BottomRight);
-                services.Configure<KeyManagementOptions>(
-                    options => (options.XmlRepository, options.XmlEncryptor) = (new MemoryKeys(), new NullXmlEncryptor()));
-            },
-            application =>
-            {
-                application.Use((context, next) =>
-                {
-                    context.User = context.Caller() is { } caller
-                        ? ClusterAccess.IdentityOf(caller.Requester, context.Features.Get<SsoGrant>())
-                        : context.User;
-                    return next(context);
-                });
-                application.Use(ReaderZone.TakeAsync);
-                application.UseAntiforgery();
-            })
+        services.AddSingleton(cluster);
+        services.AddScoped<ClusterAccess>();
+        sso?.AddServices(services);
+        // Allow large messages: schemas and records are pasted whole, and a browser sends each text in one message.
+        services.AddRazorComponents().AddInteractiveServerComponents().AddHubOptions(options =>
         {
-            PublicUrl = sso?.Url,
-            UseFirst = application =>
+            options.MaximumReceiveMessageSize = MaxMessageLength;
+            // console.js assumes that the node has stopped after three intervals without a message.
+            options.KeepAliveInterval = TimeSpan.FromSeconds(5);
+        });
+        services.Configure<CircuitOptions>(options =>
+        {
+            // Limit how many disconnected pages keep their state on the node, and for how long.
+            options.DisconnectedCircuitMaxRetained = 20;
+            options.DisconnectedCircuitRetentionPeriod = TimeSpan.FromMinutes(1);
+        });
+        services.AddMudServices(options => options.SnackbarConfiguration.PositionClass = Defaults.Classes.Position.BottomRight);
+        services.Configure<KeyManagementOptions>(options =>
+        {
+            options.XmlRepository = new MemoryKeys();
+            options.XmlEncryptor = new NullXmlEncryptor();
+        });
+    }
+
+    private static void UseEarlyMiddleware(IApplicationBuilder application, ConsoleCluster cluster, SingleSignOn? sso)
+    {
+        application.Use(SecurityHeaders.AddHeadersAsync);
+        application.Use(Logout.DropEmptyLoginAsync);
+        application.Use((context, next) => TakeClusterAsync(cluster, context, next));
+        sso?.Use(application);
+    }
+
+    private static void UsePageMiddleware(IApplicationBuilder application)
+    {
+        application.Use((context, next) =>
+        {
+            if (context.Caller() is { } caller)
             {
-                application.Use(SecurityHeaders.AddHeadersAsync);
-                application.Use(Logout.DropEmptyLoginAsync).Use((context, next) => TakeClusterAsync(cluster, context, next));
-                sso?.Use(application);
-            },
-        },
-    };
+                context.User = ClusterAccess.IdentityOf(caller.Requester, context.Features.Get<SsoGrant>());
+            }
+
+            return next(context);
+        });
+        application.Use(ReaderZone.TakeAsync);
+        application.UseAntiforgery();
+    }
 
     /// <summary>Moves the cluster from the path to its base. <c>UsePathBase</c> would route at once, before the next cluster is tried.</summary>
     private static Task TakeClusterAsync(ConsoleCluster cluster, HttpContext context, RequestDelegate next)

@@ -48,21 +48,23 @@ internal static class EmbeddedFiles
             return;
         }
 
-        await using var plain = Open(name);
-        response.ContentLength = plain.Length;
-        await plain.CopyToAsync(response.Body, context.RequestAborted);
+        await using var resource = Open(name);
+        response.ContentLength = resource.Length;
+        await resource.CopyToAsync(response.Body, context.RequestAborted);
     }
 
     private static Packed Get(string name) => Files.GetOrAdd(name, static name =>
     {
-        using var plain = Open(name);
-        var packed = new MemoryStream();
-        using (var gzip = new GZipStream(packed, CompressionLevel.Optimal, leaveOpen: true))
+        using var resource = Open(name);
+        var compressed = new MemoryStream();
+        using (var gzip = new GZipStream(compressed, CompressionLevel.Optimal, leaveOpen: true))
         {
-            plain.CopyTo(gzip);
+            resource.CopyTo(gzip);
         }
 
-        return new Packed(packed.ToArray(), Convert.ToHexStringLower(SHA256.HashData(packed.GetBuffer().AsSpan(0, (int)packed.Length)).AsSpan(0, 6)));
+        var content = compressed.ToArray();
+        var version = Convert.ToHexStringLower(SHA256.HashData(content).AsSpan(0, 6));
+        return new Packed(content, version);
     });
 
     private static Stream Open(string name) =>

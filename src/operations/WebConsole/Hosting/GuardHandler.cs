@@ -17,10 +17,7 @@ internal abstract partial class GuardHandler(HttpMessageHandler inner, string er
 
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
-        var path = request.RequestUri!.AbsolutePath;
-        if (request.Method == HttpMethod.Post && SqlPath().IsMatch(path)
-            ? PassesSql(JsonNode.Parse(await request.Content!.ReadAsStringAsync(cancellationToken))!)
-            : Passes(request.Method, path))
+        if (await IsAllowedAsync(request, cancellationToken))
         {
             return await base.SendAsync(request, cancellationToken);
         }
@@ -33,8 +30,19 @@ internal abstract partial class GuardHandler(HttpMessageHandler inner, string er
         };
     }
 
-    private bool PassesSql(JsonNode body) =>
-        (string?)(body["ksql"] ?? body["sql"]) is { } script && SqlScript.Split(script).All(statement => statements.IsMatch(statement.Text));
+    private async ValueTask<bool> IsAllowedAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+    {
+        var path = request.RequestUri!.AbsolutePath;
+        var hasSql = request.Method == HttpMethod.Post && SqlPath().IsMatch(path);
+        if (!hasSql)
+        {
+            return Passes(request.Method, path);
+        }
+
+        var body = JsonNode.Parse(await request.Content!.ReadAsStringAsync(cancellationToken))!;
+        var script = (string?)(body["ksql"] ?? body["sql"]);
+        return script is not null && SqlScript.Split(script).All(statement => statements.IsMatch(statement.Text));
+    }
 
     [GeneratedRegex("/(ksql|query|query-stream)$")]
     private static partial Regex SqlPath();

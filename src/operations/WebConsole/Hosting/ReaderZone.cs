@@ -8,6 +8,8 @@ namespace Milena.WebConsole.Hosting;
 /// <summary>The time zone in which a page shows times. Like the culture, it flows from the browser's request into all that the page runs.</summary>
 internal static partial class ReaderZone
 {
+    private const int MaxOffsetMinutes = 14 * 60;
+
     private static readonly AsyncLocal<TimeZoneInfo?> Zone = new();
 
     /// <summary>Null where the reader has chosen UTC, and before the browser has named its zone.</summary>
@@ -21,13 +23,26 @@ internal static partial class ReaderZone
     /// <summary>Takes the zone from the cookie that <c>console.js</c> sets before it connects.</summary>
     public static async Task TakeAsync(HttpContext context, RequestDelegate next)
     {
-        // A machine without a database of zones uses the offset that the browser has now.
-        Zone.Value = NameAndMinutes().Match(context.Request.Cookies["milena-zone"] ?? "") is not { Success: true, Groups: [_, var name, var minutes] }
-            ? null
-            : TimeZoneInfo.TryFindSystemTimeZoneById(name.Value, out var zone) ? zone
-            : TimeZoneInfo.CreateCustomTimeZone(
-                name.Value, TimeSpan.FromMinutes(Math.Clamp(int.Parse(minutes.Value, CultureInfo.InvariantCulture), -840, 840)), null, null);
+        Zone.Value = ParseZone(context.Request.Cookies["milena-zone"] ?? "");
         await next(context);
+    }
+
+    private static TimeZoneInfo? ParseZone(string cookie)
+    {
+        if (NameAndMinutes().Match(cookie) is not { Success: true, Groups: [_, var name, var minutes] })
+        {
+            return null;
+        }
+
+        if (TimeZoneInfo.TryFindSystemTimeZoneById(name.Value, out var zone))
+        {
+            return zone;
+        }
+
+        // A machine without a database of zones uses the offset that the browser has now.
+        var offsetMinutes = int.Parse(minutes.Value, CultureInfo.InvariantCulture);
+        var offset = TimeSpan.FromMinutes(Math.Clamp(offsetMinutes, -MaxOffsetMinutes, MaxOffsetMinutes));
+        return TimeZoneInfo.CreateCustomTimeZone(name.Value, offset, null, null);
     }
 
     [GeneratedRegex(@"^([A-Za-z][A-Za-z0-9_/+-]{0,63})\|(-?[0-9]{1,3})$")]

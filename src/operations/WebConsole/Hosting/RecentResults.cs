@@ -15,8 +15,8 @@ internal sealed class RecentResults(TimeProvider time)
 
     public bool TryFind<T>(string query, out T? result)
     {
-        var isFound = _responses.TryGetValue(query, out var kept) && time.GetElapsedTime(kept.At) < Age && kept.Result is T;
-        result = isFound ? (T)kept.Result : default;
+        var isFound = _responses.TryGetValue(query, out var cached) && time.GetElapsedTime(cached.At) < Age && cached.Result is T;
+        result = isFound ? (T)cached.Result : default;
         return isFound;
     }
 }

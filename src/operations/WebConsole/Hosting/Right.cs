@@ -34,10 +34,17 @@ public sealed partial record Right(Operation Operation, ResourceType Type, strin
 
     /// <summary>The registry checks rights on the subject's topic: Write registers, Delete deletes, and Alter changes settings.</summary>
     /// <param name="subject">Null for any subject, <see cref="Every"/> for all. An empty name or a context stands for the cluster.</param>
-    public static Right Subject(Operation operation, string? subject = null) =>
-        (subject is null ? Topic(operation)
-        : TopicOfSubject().Match(subject).Groups["topic"].Value is { Length: > 0 } topic ? Topic(operation, topic)
-        : Cluster(operation)).AtService();
+    public static Right Subject(Operation operation, string? subject = null)
+    {
+        if (subject is null)
+        {
+            return Topic(operation).AtService();
+        }
+
+        var topic = TopicOfSubject().Match(subject).Groups["topic"].Value;
+        var right = topic.Length > 0 ? Topic(operation, topic) : Cluster(operation);
+        return right.AtService();
+    }
 
     /// <summary>The same right where an HTTP service checks it, such as SQL.</summary>
     public Right AtService() => this with { IsAtService = true };

@@ -19,19 +19,27 @@ internal static class Rights
             return true;
         }
 
+        if (await HasAsync(clients, right, cancellation))
+        {
+            return true;
+        }
+
         // Create on the cluster allows creating any topic.
-        return await HasAsync(clients, right, cancellation)
-            || (right is { Operation: Operation.Create, Type: ResourceType.Topic }
-                && await HasAsync(clients, Right.Cluster(Operation.Create), cancellation));
+        return right is { Operation: Operation.Create, Type: ResourceType.Topic }
+            && await HasAsync(clients, Right.Cluster(Operation.Create), cancellation);
     }
 
     private static async ValueTask<bool> HasAsync(ClusterClients clients, Right right, CancellationToken cancellation)
     {
-        if (clients.Rules is var (authorizer, (principal, host)))
+        if (clients.Rules is { Authorizer: var authorizer, Requester: { } requester })
         {
-            return right.Name is { } name
-                ? authorizer.IsAllowed(principal, host, right.Operation, new Resource(right.Type, name))
-                : authorizer.IsAllowedOnAny(principal, host, right.Operation, right.Type);
+            var (principal, host) = requester;
+            if (right.Name is null)
+            {
+                return authorizer.IsAllowedOnAny(principal, host, right.Operation, right.Type);
+            }
+
+            return authorizer.IsAllowed(principal, host, right.Operation, new Resource(right.Type, right.Name));
         }
 
         // Brokers report authorized operations only for a resource that exists. What they do not report is offered.

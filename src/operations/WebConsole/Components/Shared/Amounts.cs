@@ -18,7 +18,14 @@ internal static class Amounts
             unit++;
         }
 
-        return $"{bytes.ToString(unit == 0 || bytes >= 100 ? "0" : bytes >= 10 ? "0.0" : "0.00", CultureInfo.InvariantCulture)} {Sizes[unit]}";
+        var format = bytes switch
+        {
+            _ when unit == 0 => "0",
+            >= 100 => "0",
+            >= 10 => "0.0",
+            _ => "0.00",
+        };
+        return $"{bytes.ToString(format, CultureInfo.InvariantCulture)} {Sizes[unit]}";
     }
 
     /// <summary>All digits, in groups: 1,234,567.</summary>
@@ -40,10 +47,13 @@ internal static class Amounts
     /// <summary>A moment in the reader's zone, to the millisecond and with its offset: 2025-07-01 14:00:00.000+02:00.</summary>
     public static string Moment(DateTimeOffset time)
     {
-        var own = TimeZoneInfo.ConvertTime(time, ReaderZone.Current);
-        return own.Offset == TimeSpan.Zero
-            ? Utc(time)
-            : own.ToString("yyyy-MM-dd HH:mm:ss.fffzzz", CultureInfo.InvariantCulture);
+        var localTime = TimeZoneInfo.ConvertTime(time, ReaderZone.Current);
+        if (localTime.Offset == TimeSpan.Zero)
+        {
+            return Utc(time);
+        }
+
+        return localTime.ToString("yyyy-MM-dd HH:mm:ss.fffzzz", CultureInfo.InvariantCulture);
     }
 
     public static string Utc(DateTimeOffset time) => time.ToUniversalTime().ToString("yyyy-MM-dd HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);

@@ -17,12 +17,19 @@ internal static class Failures
     };
 
     /// <summary>Says why something is not offered.</summary>
-    public static string Lacking(Right right, bool isReadOnly) => isReadOnly && right.IsChange
-        ? CommonTexts.ReadOnlyText
-        : string.Format(
-            null,
-            right.Type == ResourceType.Cluster ? CommonTexts.LacksOnCluster : right.Name is null ? CommonTexts.LacksOnAny : CommonTexts.LacksOnOne,
-            right.Operation,
-            right.Type.ToString().ToLowerInvariant(),
-            right.Name);
+    public static string Lacking(Right right, bool isReadOnly)
+    {
+        if (isReadOnly && right.IsChange)
+        {
+            return CommonTexts.ReadOnlyText;
+        }
+
+        var format = right switch
+        {
+            { Type: ResourceType.Cluster } => CommonTexts.LacksOnCluster,
+            { Name: null } => CommonTexts.LacksOnAny,
+            _ => CommonTexts.LacksOnOne,
+        };
+        return string.Format(null, format, right.Operation, right.Type.ToString().ToLowerInvariant(), right.Name);
+    }
 }

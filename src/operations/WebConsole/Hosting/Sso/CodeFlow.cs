@@ -36,9 +36,9 @@ internal sealed class CodeFlow(SsoProvider provider, SsoSessions sessions)
                 Protect(options.Cookie);
             })
             .AddOpenIdConnect(Configure);
-        // The handler would log the provider's errors unredacted. FailAsync reports them instead.
-        services.AddTransient(all => new OpenIdConnectHandler(
-            all.GetRequiredService<IOptionsMonitor<OpenIdConnectOptions>>(), NullLoggerFactory.Instance, HtmlEncoder.Default, UrlEncoder.Default));
+        // The handler would log the provider's errors unredacted. This class reports them instead.
+        services.AddTransient(serviceProvider => new OpenIdConnectHandler(
+            serviceProvider.GetRequiredService<IOptionsMonitor<OpenIdConnectOptions>>(), NullLoggerFactory.Instance, HtmlEncoder.Default, UrlEncoder.Default));
     }
 
     /// <param name="returnPath">The page that the user gets after the login.</param>
@@ -129,8 +129,8 @@ internal sealed class CodeFlow(SsoProvider provider, SsoSessions sessions)
 
     private Task FailAsync(HttpContext context, int status, string reason)
     {
-        var shown = provider.Client.Hide(reason);
-        provider.Options.ReportFailure(HttpAccess.HostOf(context.Connection.RemoteIpAddress), shown);
-        return PlainPage.WriteAsync(context, status, LoginTexts.Failed, shown, (LoginTexts.TryAgain, "/"));
+        var redactedReason = provider.Client.Hide(reason);
+        provider.Options.ReportFailure(HttpAccess.HostOf(context.Connection.RemoteIpAddress), redactedReason);
+        return PlainPage.WriteAsync(context, status, LoginTexts.Failed, redactedReason, (LoginTexts.TryAgain, "/"));
     }
 }

@@ -52,10 +52,10 @@ internal sealed class SingleSignOn
 
     public void Map(IEndpointRouteBuilder routes)
     {
-        var open = routes.MapGroup("/sso").WithMetadata(new OpenToEverybody());
-        open.MapGet("/login", context => _flow.BeginAsync(context, ReturnPathOf(context)));
-        open.MapGet("/logout", LogOutAsync);
-        open.MapGet("/grant", WriteGrantAsync);
+        var anonymousRoutes = routes.MapGroup("/sso").WithMetadata(new OpenToEverybody());
+        anonymousRoutes.MapGet("/login", context => _flow.BeginAsync(context, ReturnPathOf(context)));
+        anonymousRoutes.MapGet("/logout", LogOutAsync);
+        anonymousRoutes.MapGet("/grant", WriteGrantAsync);
         routes.MapGet(PasswordPath, async context =>
         {
             _sessions.Find((await context.AuthenticateAsync()).Principal)?.End();
@@ -64,8 +64,16 @@ internal sealed class SingleSignOn
         });
     }
 
-    private static string ReturnPathOf(HttpContext context) =>
-        context.Request.Query["return"] is [['/', ..] path] && RedirectHttpResult.IsLocalUrl(path) && path.All(char.IsAscii) ? path : "/";
+    private static string ReturnPathOf(HttpContext context)
+    {
+        if (context.Request.Query["return"] is not [['/', ..] path])
+        {
+            return "/";
+        }
+
+        var isSafe = RedirectHttpResult.IsLocalUrl(path) && path.All(char.IsAscii);
+        return isSafe ? path : "/";
+    }
 
     private static bool WantsPage(HttpRequest request) =>
         HttpMethods.IsGet(request.Method) && request.Headers.Accept.ToString().Contains("text/html", StringComparison.Ordinal);
@@ -101,10 +109,13 @@ internal sealed class SingleSignOn
         var query = QueryString.Create("return", context.Request.GetEncodedPathAndQuery());
         // The login begins under the name that it returns to, or its cookies would be missing there.
         var login = $"{Url.AbsoluteUri}sso/login{query}";
-        return _hasPasswords
-            ? PlainPage.WriteAsync(
-                context, StatusCodes.Status200OK, "Milena", "", (LoginTexts.WithSso, login), (LoginTexts.WithPassword, $"{PasswordPath}{query}"))
-            : Results.Redirect(login).ExecuteAsync(context);
+        if (!_hasPasswords)
+        {
+            return Results.Redirect(login).ExecuteAsync(context);
+        }
+
+        return PlainPage.WriteAsync(
+            context, StatusCodes.Status200OK, "Milena", "", (LoginTexts.WithSso, login), (LoginTexts.WithPassword, $"{PasswordPath}{query}"));
     }
 
     private async Task ServeAsync(HttpContext context, RequestDelegate next, SsoSession session, SsoGrant grant)
@@ -113,7 +124,14 @@ internal sealed class SingleSignOn
         context.Features.Set(grant);
         try
         {
-            await (context.Request.Path.StartsWithSegments("/_blazor") ? ServeCircuitAsync(context, next, session, grant) : next(context));
+            if (context.Request.Path.StartsWithSegments("/_blazor"))
+            {
+                await ServeCircuitAsync(context, next, session, grant);
+            }
+            else
+            {
+                await next(context);
+            }
         }
         catch (RejectedException e) when (e.ErrorCode == HttpAccess.Forbidden && WantsPage(context.Request))
         {

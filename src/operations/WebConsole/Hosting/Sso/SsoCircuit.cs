@@ -13,8 +13,11 @@ internal sealed class SsoCircuit(SsoSessions sessions, AuthenticationStateProvid
 
     private bool HasEnded => _grantId is not null && _grant is not { Ended.IsCompleted: false };
 
-    public override async Task OnCircuitOpenedAsync(Circuit circuit, CancellationToken cancellationToken) =>
-        _grantId = (await authentication.GetAuthenticationStateAsync()).User.FindFirst(SsoGrant.Claim)?.Value;
+    public override async Task OnCircuitOpenedAsync(Circuit circuit, CancellationToken cancellationToken)
+    {
+        var state = await authentication.GetAuthenticationStateAsync();
+        _grantId = state.User.FindFirst(SsoGrant.Claim)?.Value;
+    }
 
     /// <summary>The circuit renews its own session, because the connection may belong to another login.</summary>
     public override Task OnConnectionUpAsync(Circuit circuit, CancellationToken cancellationToken)

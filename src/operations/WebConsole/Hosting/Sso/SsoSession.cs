@@ -70,7 +70,8 @@ internal sealed class SsoSession
         {
             var pause = TimeSpan.FromMilliseconds(Math.Max(1, (RenewAt - Now).TotalMilliseconds));
             await over.WaitAsync(pause, _provider.Options.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await await Task.WhenAny(over, CheckAsync());
+            var firstCompleted = await Task.WhenAny(over, CheckAsync());
+            await firstCompleted;
         }
     }
 
@@ -109,7 +110,10 @@ internal sealed class SsoSession
             var tokens = _refreshToken is null ? null : await _provider.Client.RefreshAsync(_refreshToken);
             _refreshToken = tokens?["refresh_token"] ?? _refreshToken;
             // Only a new ID token confirms the groups, so nothing else extends the session.
-            _idToken = tokens?["id_token"] is { } token ? await _provider.ValidateAsync(token) : _idToken;
+            if (tokens?["id_token"] is { } token)
+            {
+                _idToken = await _provider.ValidateAsync(token);
+            }
         }
         catch (OidcException e)
         {
@@ -119,15 +123,16 @@ internal sealed class SsoSession
 
         lock (_gate)
         {
-            var before = _grant;
-            if (isRejected || TokenTimeLeft <= TimeSpan.Zero || !Principal.ByName.Equals(before.User, _idToken.User))
+            var previousGrant = _grant;
+            if (isRejected || TokenTimeLeft <= TimeSpan.Zero || !Principal.ByName.Equals(previousGrant.User, _idToken.User))
             {
-                before.End();
+                previousGrant.End();
             }
-            else if (before.User != _idToken.User && !before.Ended.IsCompleted)
+            else if (previousGrant.User != _idToken.User && !previousGrant.Ended.IsCompleted)
             {
+                // The user is the same, but the groups have changed.
                 _grant = new SsoGrant(_idToken.User);
-                before.End();
+                previousGrant.End();
             }
 
             Schedule();
@@ -137,8 +142,8 @@ internal sealed class SsoSession
     /// <summary>Half of the remaining time leaves room for further attempts while the provider is down.</summary>
     private void Schedule()
     {
-        var half = Math.Max(TokenTimeLeft.Ticks / 2, MinPause.Ticks);
-        var next = Now.AddTicks(Math.Min(half, _provider.Options.Settings.RenewalInterval.Ticks));
+        var pauseTicks = Math.Max(TokenTimeLeft.Ticks / 2, MinPause.Ticks);
+        var next = Now.AddTicks(Math.Min(pauseTicks, _provider.Options.Settings.RenewalInterval.Ticks));
         RenewAt = next < _endsAt ? next : _endsAt;
     }
 }

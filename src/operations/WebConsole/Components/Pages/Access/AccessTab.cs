@@ -44,9 +44,9 @@ public abstract class AccessTab<T> : ComponentBase
     {
         try
         {
-            if (await change() is { } done)
+            if (await change() is { } successMessage)
             {
-                Messages.Add(done, Severity.Success);
+                Messages.Add(successMessage, Severity.Success);
             }
         }
         catch (ClientException e)
@@ -54,7 +54,10 @@ public abstract class AccessTab<T> : ComponentBase
             Messages.Add(Failures.Describe(e), Severity.Error);
         }
 
-        await (Loader?.ReloadAsync() ?? Task.CompletedTask);
+        if (Loader is not null)
+        {
+            await Loader.ReloadAsync();
+        }
     }
 
     /// <summary>Shows a dialog that makes a change, and closes with its message of success.</summary>
@@ -67,8 +70,8 @@ public abstract class AccessTab<T> : ComponentBase
 
     private protected Task DeleteAsync(AclRule rule) => ChangeAsync(async () =>
     {
-        var loss = rule.Permission == AclPermission.Deny ? AccessTexts.DeleteDenyText : AccessTexts.DeleteAllowText;
-        if (!await Dialogs.ConfirmAsync(AccessTexts.DeleteAclTitle, string.Format(null, loss, RuleText.Of(rule)), CommonTexts.Delete))
+        var warningFormat = rule.Permission == AclPermission.Deny ? AccessTexts.DeleteDenyText : AccessTexts.DeleteAllowText;
+        if (!await Dialogs.ConfirmAsync(AccessTexts.DeleteAclTitle, string.Format(null, warningFormat, RuleText.Of(rule)), CommonTexts.Delete))
         {
             return null;
         }

@@ -6,6 +6,13 @@ namespace Milena.WebConsole.Components.Pages.Connectors;
 /// <summary>Shortens text that may be very long, and notes its full length.</summary>
 internal static class LongText
 {
-    public static string Cut(string? text, int max) =>
-        text is null || text.Length <= max ? text ?? "" : string.Format(null, ConnectorTexts.Cut, text[..max], Amounts.Count(text.Length));
+    public static string Cut(string? text, int max)
+    {
+        if (text is null || text.Length <= max)
+        {
+            return text ?? "";
+        }
+
+        return string.Format(null, ConnectorTexts.Cut, text[..max], Amounts.Count(text.Length));
+    }
 }

@@ -29,10 +29,11 @@ internal sealed partial record PluginLabel(ConnectorPlugin Plugin, string Title,
     public static PluginLabel Of(ConnectorPlugin plugin)
     {
         var key = KeyOf(plugin.Class);
-        return new PluginLabel(
-            plugin, plugin.Title ?? Find("Title") ?? WordStart().Replace(key, " "), Find("Text") ?? plugin.Description ?? plugin.Class);
+        var title = plugin.Title ?? FindBuiltInText("Title") ?? WordStart().Replace(key, " ");
+        var description = FindBuiltInText("Text") ?? plugin.Description ?? plugin.Class;
+        return new PluginLabel(plugin, title, description);
 
-        string? Find(string part) => plugin.IsInstalled ? null : PluginTexts.ResourceManager.GetString(key + part, CultureInfo.CurrentUICulture);
+        string? FindBuiltInText(string part) => plugin.IsInstalled ? null : PluginTexts.ResourceManager.GetString(key + part, CultureInfo.CurrentUICulture);
     }
 
     /// <param name="className">As a connector's settings have it: with or without the package and the suffix.</param>

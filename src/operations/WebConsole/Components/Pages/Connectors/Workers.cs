@@ -42,7 +42,7 @@ internal static class Workers
         _ => LongText.Cut(connector.Reason, max),
     };
 
-    /// <summary>Kafka's workers report neither rates nor drops. So no drops count as 0 only beside a rate.</summary>
+    /// <summary>Kafka's workers report neither rates nor drops, so zero drops are shown only if a rate is reported.</summary>
     public static string DroppedOf(ConnectorStatus connector) =>
         connector is { DroppedRecords: 0, RecordsPerSecond: null } ? "–" : Amounts.Count(connector.DroppedRecords);
 

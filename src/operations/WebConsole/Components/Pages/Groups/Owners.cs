@@ -21,24 +21,28 @@ internal sealed record Owners(IReadOnlyDictionary<string, GroupOwner> ByGroup, s
 
     public static async Task<Owners> FindAsync(ClusterAccess cluster, CancellationToken cancellation)
     {
-        using var within = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        within.CancelAfter(Timeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(Timeout);
         using var sql = cluster.OpenSql();
-        var asked = (Connectors: RequestAsync(Workers.ConnectorsOf(cluster)?.ListAsync(within.Token)),
-            Queries: RequestAsync(sql is null ? null : SqlCatalog.LoadQueriesAsync(sql, within.Token)));
-        var connectors = await asked.Connectors;
-        var queries = await asked.Queries;
+        var connectorsRequest = RequestAsync(Workers.ConnectorsOf(cluster)?.ListAsync(deadline.Token));
+        var queriesRequest = RequestAsync(sql is null ? null : SqlCatalog.LoadQueriesAsync(sql, deadline.Token));
+        var connectors = await connectorsRequest;
+        var queries = await queriesRequest;
         return new(
             GroupOwner.Of(connectors.Items.Select(ConnectorFacts.Of), queries.Items.Select(QueryFacts.Of)), connectors.Problem ?? queries.Problem);
     }
 
     /// <summary>What a user must know before the group's offsets are changed or deleted; null for the group of an application.</summary>
-    public string? WarningFor(string group) => ByGroup.GetValueOrDefault(group) switch
+    public string? WarningFor(string group)
     {
-        { Subject: var owner } =>
-            string.Format(null, owner.Kind == SubjectKind.Connector ? GroupTexts.ChangingConnector : GroupTexts.ChangingQuery, owner.Name),
-        _ => Problem is null ? null : string.Format(null, GroupTexts.OwnerUnknown, Problem),
-    };
+        if (ByGroup.GetValueOrDefault(group) is { Subject: var owner })
+        {
+            var format = owner.Kind == SubjectKind.Connector ? GroupTexts.ChangingConnector : GroupTexts.ChangingQuery;
+            return string.Format(null, format, owner.Name);
+        }
+
+        return Problem is null ? null : string.Format(null, GroupTexts.OwnerUnknown, Problem);
+    }
 
     private static async Task<Listing<T>> RequestAsync<T>(Task<IReadOnlyList<T>>? response)
     {

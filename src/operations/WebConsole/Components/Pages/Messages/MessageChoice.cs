@@ -54,23 +54,28 @@ public sealed record MessageChoice
             || ValueFormat != default;
 
     /// <summary>The query parameters of the page's address. Null removes a parameter.</summary>
-    public IReadOnlyDictionary<string, object?> ToAddress() => new Dictionary<string, object?>
+    public IReadOnlyDictionary<string, object?> ToAddress()
     {
-        ["from"] = From == default ? null : From.ToString().ToLowerInvariant(),
-        ["at"] = From is RecordStart.Offset or RecordStart.Time ? Given(At) : null,
-        ["key"] = Given(Key),
-        ["value"] = Given(Value),
-        ["header"] = Given(Header),
-        ["where"] = Given(Where),
-        ["partition"] = Given(Partitions),
-        ["limit"] = Limit == DefaultLimit ? null : Limit,
-        ["keys"] = KeyFormat == default ? null : KeyFormat.ToString().ToLowerInvariant(),
-        ["values"] = ValueFormat == default ? null : ValueFormat.ToString().ToLowerInvariant(),
-        ["live"] = IsLive ? true : null,
-        ["all"] = ReadsAll ? true : null,
-        ["lookup"] = Lookup,
-        ["version"] = Version,
-    };
+        var startPosition = From is RecordStart.Offset or RecordStart.Time ? Given(At) : null;
+        int? limit = Limit == DefaultLimit ? null : Limit;
+        return new Dictionary<string, object?>
+        {
+            ["from"] = FormatUnlessDefault(From),
+            ["at"] = startPosition,
+            ["key"] = Given(Key),
+            ["value"] = Given(Value),
+            ["header"] = Given(Header),
+            ["where"] = Given(Where),
+            ["partition"] = Given(Partitions),
+            ["limit"] = limit,
+            ["keys"] = FormatUnlessDefault(KeyFormat),
+            ["values"] = FormatUnlessDefault(ValueFormat),
+            ["live"] = OmitIfFalse(IsLive),
+            ["all"] = OmitIfFalse(ReadsAll),
+            ["lookup"] = Lookup,
+            ["version"] = Version,
+        };
+    }
 
     /// <summary>The prefix keeps the empty key from being an empty parameter.</summary>
     public static string LookupOf(byte[] key) => $"0x{Convert.ToHexStringLower(key)}";
@@ -91,18 +96,27 @@ public sealed record MessageChoice
     public long? ReadVersion() => Version == Latest ? null : ReadOffset(Version ?? "0");
 
     /// <exception cref="FormatException">Something cannot be read. The message names it.</exception>
-    public RecordQuery ToQuery(string topic, int maxText) => new(topic)
+    public RecordQuery ToQuery(string topic, int maxText)
     {
-        Start = From,
-        Offset = From == RecordStart.Offset ? ReadOffset(At) : 0,
-        Time = From == RecordStart.Time ? ReadTime(At) : default,
-        Partitions = Partitions?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(ReadPartition).ToList(),
-        Filter = new RecordFilter(Key, Value, Header, Where is null ? null : RecordCondition.Parse(Where)),
-        KeyFormat = KeyFormat,
-        ValueFormat = ValueFormat,
-        MaxRecords = Math.Clamp(Limit, 1, MaxLimit),
-        MaxText = maxText,
-    };
+        var offset = From == RecordStart.Offset ? ReadOffset(At) : 0;
+        var time = From == RecordStart.Time ? ReadTime(At) : default;
+        var partitions = Partitions?.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            .Select(ReadPartition)
+            .ToList();
+        var condition = Where is null ? null : RecordCondition.Parse(Where);
+        return new(topic)
+        {
+            Start = From,
+            Offset = offset,
+            Time = time,
+            Partitions = partitions,
+            Filter = new RecordFilter(Key, Value, Header, condition),
+            KeyFormat = KeyFormat,
+            ValueFormat = ValueFormat,
+            MaxRecords = Math.Clamp(Limit, 1, MaxLimit),
+            MaxText = maxText,
+        };
+    }
 
     /// <summary>Null for an empty form field.</summary>
     public static string? Given(string? text) => string.IsNullOrWhiteSpace(text) ? null : text;
@@ -110,6 +124,11 @@ public sealed record MessageChoice
     /// <returns>The type's default if the name is missing or unknown.</returns>
     public static T Read<T>(string? name)
         where T : struct, Enum => Enum.TryParse<T>(name, ignoreCase: true, out var value) && Enum.IsDefined(value) ? value : default;
+
+    private static string? FormatUnlessDefault<T>(T value)
+        where T : struct, Enum => value.Equals(default(T)) ? null : value.ToString().ToLowerInvariant();
+
+    private static bool? OmitIfFalse(bool flag) => flag ? true : null;
 
     private static long ReadOffset(string? text)
     {

@@ -19,7 +19,8 @@ internal static class RecordText
     {
         const int width = 16;
         var text = new StringBuilder();
-        foreach (var (row, line) in Convert.FromHexString(hex.AsSpan(0, Math.Min(hex.Length, 2 * maxBytes))).Chunk(width).Index())
+        var bytes = Convert.FromHexString(hex.AsSpan(0, Math.Min(hex.Length, 2 * maxBytes)));
+        foreach (var (row, line) in bytes.Chunk(width).Index())
         {
             var digits = string.Join(' ', line.Select(value => value.ToString("x2", CultureInfo.InvariantCulture)));
             var letters = string.Concat(line.Select(value => value is >= 32 and < 127 ? (char)value : '.'));

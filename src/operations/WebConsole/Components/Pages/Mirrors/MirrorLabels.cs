@@ -32,8 +32,12 @@ internal static class MirrorLabels
     public static string RecordsOf(MirrorTopicStatus topic) => topic.RecordsBehind is { } records ? Amounts.Count(records) : Missing(topic);
 
     /// <inheritdoc cref="RecordsOf"/>
-    public static string TimeOf(MirrorTopicStatus topic) =>
-        topic.SinceInStep() is not { } time ? Missing(topic) : time.TotalSeconds < 1 ? MirrorTexts.BelowSecond : Amounts.Duration(time);
+    public static string TimeOf(MirrorTopicStatus topic) => topic.SinceInStep() switch
+    {
+        null => Missing(topic),
+        { TotalSeconds: < 1 } => MirrorTexts.BelowSecond,
+        { } time => Amounts.Duration(time),
+    };
 
     private static string Missing(MirrorTopicStatus topic) => topic.IsFromSource() ? MirrorTexts.NotKnown : "–";
 }

@@ -15,14 +15,26 @@ internal static class Registries
     /// A registry client for decoding records; null if the node serves no registry. It fails fast, because a user is waiting and records without
     /// a schema need no registry.
     /// </summary>
-    public static SchemaRegistryClient? ClientOf(ClusterAccess cluster) =>
-        cluster.Clients.Registry is { } address
-            ? new SchemaRegistryClient(
-                address.AbsoluteUri,
-                new SchemaRegistryOptions { Retries = 0, RequestTimeout = ResponseTimeout.FromSeconds(5), Handler = cluster.Clients.Handler })
-            : null;
+    public static SchemaRegistryClient? ClientOf(ClusterAccess cluster)
+    {
+        if (cluster.Clients.Registry is not { } address)
+        {
+            return null;
+        }
+
+        var options = new SchemaRegistryOptions
+        {
+            Retries = 0,
+            RequestTimeout = ResponseTimeout.FromSeconds(5),
+            Handler = cluster.Clients.Handler,
+        };
+        return new SchemaRegistryClient(address.AbsoluteUri, options);
+    }
 
     /// <summary>Where a subject has its page. Its name may hold any character.</summary>
-    public static string AddressOf(string subject, int? version = null) =>
-        $"schema?subject={Uri.EscapeDataString(subject)}{(version is { } number ? $"&version={number}" : "")}";
+    public static string AddressOf(string subject, int? version = null)
+    {
+        var address = $"schema?subject={Uri.EscapeDataString(subject)}";
+        return version is { } number ? $"{address}&version={number}" : address;
+    }
 }

@@ -20,17 +20,19 @@ internal static partial class SchemaSyntax
     {
         List<List<Token>> lines = [[]];
         var position = 0;
-        foreach (Match match in (type == "PROTOBUF" ? Protobuf() : Json()).Matches(text.Length > MaxLength ? "" : text))
+        var tokenPattern = type == "PROTOBUF" ? Protobuf() : Json();
+        var textToColour = text.Length > MaxLength ? "" : text;
+        foreach (Match match in tokenPattern.Matches(textToColour))
         {
-            Add(text[position..match.Index], null);
-            Add(match.Value, match.Groups.Values.Last(group => group.Success).Name);
+            AddTokens(text[position..match.Index], null);
+            AddTokens(match.Value, match.Groups.Values.Last(group => group.Success).Name);
             position = match.Index + match.Length;
         }
 
-        Add(text[position..], null);
+        AddTokens(text[position..], null);
         return lines;
 
-        void Add(string part, string? kind)
+        void AddTokens(string part, string? kind)
         {
             var pieces = part.Split('\n');
             lines[^1].Add(new Token(pieces[0], kind));

@@ -11,7 +11,7 @@ internal static class QueryLabels
     /// <param name="lag">That of the query's group; null if the user may not see it.</param>
     public static string Explain(CatalogQuery query, GroupLag? lag)
     {
-        var state = query.State switch
+        var stateFormat = query.State switch
         {
             "RUNNING" => SqlTexts.QueryRuns,
             "PAUSED" => SqlTexts.QueryPauses,
@@ -26,6 +26,7 @@ internal static class QueryLabels
             { Partitions.Count: 0 } when query.State == "RUNNING" => SqlTexts.QueryHasNoProgress,
             _ => "",
         };
-        return $"{string.Format(null, state, string.Join(", ", query.Reads), string.Join(", ", query.Writes), query.Id)} {progress}".Trim();
+        var state = string.Format(null, stateFormat, string.Join(", ", query.Reads), string.Join(", ", query.Writes), query.Id);
+        return $"{state} {progress}".Trim();
     }
 }

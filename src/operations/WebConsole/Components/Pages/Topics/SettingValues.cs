@@ -21,24 +21,33 @@ internal static class SettingValues
 
         var isTime = name.EndsWith(".ms", StringComparison.Ordinal);
         var isSize = name.EndsWith(".bytes", StringComparison.Ordinal);
-        return (isTime || isSize, number) switch
+        if (!isTime && !isSize)
         {
-            (false, _) => null,
-            (_, -1) or (_, long.MaxValue) => TopicTexts.Unlimited,
-            (_, < 1000) => null,
-            // A TimeSpan holds at most 29,000 years.
-            _ when isTime =>
-                number / 1000 < TimeSpan.MaxValue.TotalSeconds ? Amounts.Duration(TimeSpan.FromMilliseconds(number)) : TopicTexts.Unlimited,
-            _ => Amounts.Bytes(number),
+            return null;
+        }
+
+        // A TimeSpan holds at most 29,000 years.
+        var fitsTimeSpan = number / 1000 < TimeSpan.MaxValue.TotalSeconds;
+        return number switch
+        {
+            -1 or long.MaxValue => TopicTexts.Unlimited,
+            < 1000 => null,
+            _ when isSize => Amounts.Bytes(number),
+            _ => fitsTimeSpan ? Amounts.Duration(TimeSpan.FromMilliseconds(number)) : TopicTexts.Unlimited,
         };
     }
 
     /// <summary>What the setting does, in a sentence; null where nothing is known about it.</summary>
-    public static string? MeaningOf(ConfigEntry setting) =>
-        string.IsNullOrWhiteSpace(setting.Documentation)
-            // Many broker settings are the defaults of topic settings, and have the same name with a prefix.
-            ? Find(setting.Name) ?? Find(Without(setting.Name, "log.cleaner.")) ?? Find(Without(setting.Name, "log."))
-            : setting.Documentation;
+    public static string? MeaningOf(ConfigEntry setting)
+    {
+        if (!string.IsNullOrWhiteSpace(setting.Documentation))
+        {
+            return setting.Documentation;
+        }
+
+        // Many broker settings are the defaults of topic settings, and have the same name with a prefix.
+        return Find(setting.Name) ?? Find(Without(setting.Name, "log.cleaner.")) ?? Find(Without(setting.Name, "log."));
+    }
 
     public static string SourceOf(ConfigSource source) => source switch
     {
@@ -52,6 +61,6 @@ internal static class SettingValues
 
     private static string? Find(string? name) => name is null ? null : SettingTexts.ResourceManager.GetString(name, SettingTexts.Culture);
 
-    private static string? Without(string name, string beginning) =>
-        name.StartsWith(beginning, StringComparison.Ordinal) ? name[beginning.Length..] : null;
+    private static string? Without(string name, string prefix) =>
+        name.StartsWith(prefix, StringComparison.Ordinal) ? name[prefix.Length..] : null;
 }
