@@ -12,15 +12,29 @@ public static class CommonRecords
 
     /// <summary>By partition, the offset from which the source's records may differ from ours; null while the topic follows.</summary>
     /// <remarks>Records that have flowed back count as far as the stored checkpoints of failback go.</remarks>
-    public static IReadOnlyList<long>? CommonEnds(this MirrorTopic topic) => topic.State < MirrorState.Switched
-        ? null
-        : Larger(topic.SwitchOffsets, topic.HasFlowedBack() ? Back.TopicReturn.CheckpointsOf(topic) : []);
+    public static IReadOnlyList<long>? CommonEnds(this MirrorTopic topic)
+    {
+        if (topic.State < MirrorState.Switched)
+        {
+            return null;
+        }
+
+        var checkpoints = topic.HasFlowedBack() ? Back.TopicReturn.CheckpointsOf(topic) : [];
+        return Larger(topic.SwitchOffsets, checkpoints);
+    }
 
     /// <summary>As <see cref="CommonEnds(MirrorTopic)"/>, with what failback has verified on this node since its last checkpoint.</summary>
-    public static IReadOnlyList<long>? CommonEnds(this MirrorContext context, MirrorTopic topic) =>
-        topic.State >= MirrorState.Switched && context.VerifiedEnds.TryGetValue(topic.Id, out var verified) && verified.SwitchedAt == topic.SwitchedAt
-            ? Larger(topic.CommonEnds()!, verified.Ends)
-            : topic.CommonEnds();
+    public static IReadOnlyList<long>? CommonEnds(this MirrorContext context, MirrorTopic topic)
+    {
+        if (topic.State >= MirrorState.Switched
+            && context.VerifiedEnds.TryGetValue(topic.Id, out var verified)
+            && verified.SwitchedAt == topic.SwitchedAt)
+        {
+            return Larger(topic.CommonEnds()!, verified.Ends);
+        }
+
+        return topic.CommonEnds();
+    }
 
     /// <summary>Whether the source's next records will not arrive: the topic is switched, or a forced cutover has begun.</summary>
     internal static bool HasLeftSource(this MirrorTopic topic) => topic.State >= MirrorState.Switched || topic.IsBeingForced();
@@ -36,9 +50,15 @@ public static class CommonRecords
     internal static bool FlowsBack(this MirrorTopic topic) => topic.State != MirrorState.Switched && topic.HasFlowedBack();
 
     /// <summary>Notes that the source has no records of its own since the cutover.</summary>
-    internal static Task MarkFlowAsync(this MirrorContext context, MirrorTopic topic, CancellationToken cancellation) => topic.FlowsBack()
-        ? Task.CompletedTask
-        : context.MarkAsync(topic, new Dictionary<string, string?> { [Flows] = SwitchOf(topic) }, cancellation);
+    internal static Task MarkFlowAsync(this MirrorContext context, MirrorTopic topic, CancellationToken cancellation)
+    {
+        if (topic.FlowsBack())
+        {
+            return Task.CompletedTask;
+        }
+
+        return context.MarkAsync(topic, new Dictionary<string, string?> { [Flows] = SwitchOf(topic) }, cancellation);
+    }
 
     private static List<long> Larger(IReadOnlyList<long> first, IReadOnlyList<long> second) =>
     [

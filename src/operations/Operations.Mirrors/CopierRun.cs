@@ -40,12 +40,12 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
             var number = Interlocked.Increment(ref _roundsStarted);
             var before = _last;
             MirrorContext? context;
-            TimeSpan? took;
+            TimeSpan? duration;
             try
             {
                 // Read within the turn: a round that began after a cutover must not see the state before it.
                 context = link.FindContext();
-                took = context is { Stored.IsPaused: false } ? await CopyAsync(context, stopping) : null;
+                duration = context is { Stored.IsPaused: false } ? await CopyAsync(context, stopping) : null;
             }
             finally
             {
@@ -58,12 +58,20 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
                 _completed.Notify();
             }
 
-            // A large source gets at least as much rest as work.
-            var pause = copier.Interval;
-            var rest = took is { } time
-                ? requested.WaitAsync(time > pause && pause > TimeSpan.Zero ? time : pause, link.Time, stopping)
-                : Task.WhenAny(changed, requested).WaitAsync(stopping);
-            await rest.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            var interval = copier.Interval;
+            Task nextRound;
+            if (duration is { } elapsed)
+            {
+                // To limit the load on a large source, the pause is at least as long as the round.
+                var pause = elapsed > interval && interval > TimeSpan.Zero ? elapsed : interval;
+                nextRound = requested.WaitAsync(pause, link.Time, stopping);
+            }
+            else
+            {
+                nextRound = Task.WhenAny(changed, requested).WaitAsync(stopping);
+            }
+
+            await nextRound.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             stopping.ThrowIfCancellationRequested();
         }
     }
@@ -78,9 +86,11 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
             _requested.Notify();
         }
 
-        while (_completed.Next() is var completed && Volatile.Read(ref _lastCompleted) <= begun)
+        var completed = _completed.Next();
+        while (Volatile.Read(ref _lastCompleted) <= begun)
         {
             await completed;
+            completed = _completed.Next();
         }
     }
 
@@ -106,7 +116,8 @@ internal sealed class CopierRun(IMirrorCopier copier, MirrorLink link) : IDispos
     {
         using var round = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         var began = link.Time.GetTimestamp();
-        var interrupted = _interrupted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        var interrupted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _interrupted = interrupted;
         var copying = CheckAndCopyAsync(context, round.Token);
         if (await Task.WhenAny(copying, interrupted.Task) != copying)
         {

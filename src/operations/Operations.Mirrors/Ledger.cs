@@ -20,6 +20,7 @@ internal sealed class Ledger<TKey>
     where TKey : notnull
 {
     private const int MarksAtOnce = 1000;
+    private const int DigestBytes = 12;
     private const string Absent = "";
 
     private readonly MirrorContext _context;
@@ -34,7 +35,12 @@ internal sealed class Ledger<TKey>
         MirrorContext context, string kind, Func<TKey, string?[]> partsOf, IReadOnlyDictionary<TKey, string> source,
         IReadOnlyDictionary<TKey, string> here, bool isComplete = true)
     {
-        (_context, _nameOf) = (context, key => $"{kind}.{Digest(string.Concat(partsOf(key).Select(part => $"{part?.Length}:{part}")))}");
+        _context = context;
+        _nameOf = key =>
+        {
+            var identity = string.Concat(partsOf(key).Select(part => $"{part?.Length}:{part}"));
+            return $"{kind}.{Digest(identity)}";
+        };
         _marks = context.Marks.Where(mark => mark.Key.StartsWith($"{kind}.", StringComparison.Ordinal)).ToDictionary();
         var unseen = _marks.Keys.ToHashSet();
         foreach (var key in source.Keys.Union(here.Keys))
@@ -43,9 +49,12 @@ internal sealed class Ledger<TKey>
             Compare(key, source.GetValueOrDefault(key), here.GetValueOrDefault(key));
         }
 
-        foreach (var name in isComplete ? unseen : [])
+        if (isComplete)
         {
-            _settled[name] = null;
+            foreach (var name in unseen)
+            {
+                _settled[name] = null;
+            }
         }
     }
 
@@ -65,11 +74,11 @@ internal sealed class Ledger<TKey>
         await MarkAsync(_settled, cancellation).ConfigureAwait(false);
         _settled.Clear();
         var rejected = new List<(TKey, ClientException)>();
-        foreach (var some in changes.Chunk(MarksAtOnce))
+        foreach (var chunk in changes.Chunk(MarksAtOnce))
         {
-            await MarkAsync(some.ToDictionary(change => _nameOf(change.Key), Intent), cancellation).ConfigureAwait(false);
+            await MarkAsync(chunk.ToDictionary(change => _nameOf(change.Key), FormatPendingMark), cancellation).ConfigureAwait(false);
             var done = new Dictionary<string, string?>();
-            foreach (var change in some)
+            foreach (var change in chunk)
             {
                 try
                 {
@@ -87,24 +96,32 @@ internal sealed class Ledger<TKey>
 
         return rejected;
 
-        string? Intent(LedgerChange<TKey> change) =>
+        string? FormatPendingMark(LedgerChange<TKey> change) =>
             $"{Digest(change.Value)}/{_marks.GetValueOrDefault(_nameOf(change.Key), Absent).Split('/')[^1]}";
     }
 
-    private static string Digest(string? text) =>
-        text is null ? Absent : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 12));
+    private static string Digest(string? text)
+    {
+        if (text is null)
+        {
+            return Absent;
+        }
+
+        var hash = SHA256.HashData(Encoding.UTF8.GetBytes(text));
+        return Convert.ToHexStringLower(hash.AsSpan(0, DigestBytes));
+    }
 
     private void Compare(TKey key, string? source, string? here)
     {
         var name = _nameOf(key);
-        var now = Digest(here);
+        var localDigest = Digest(here);
         var mark = _marks.GetValueOrDefault(name, Absent).Split('/');
-        if (mark.Length > 1 && mark[0] == now)
+        if (mark.Length > 1 && mark[0] == localDigest)
         {
-            _settled[name] = here is null ? null : now;
+            _settled[name] = here is null ? null : localDigest;
         }
 
-        if (mark.Contains(now))
+        if (mark.Contains(localDigest))
         {
             if (source != here)
             {
@@ -131,10 +148,10 @@ internal sealed class Ledger<TKey>
 
     private async Task MarkAsync(Dictionary<string, string?> marks, CancellationToken cancellation)
     {
-        foreach (var some in marks.Where(mark => mark.Value != _marks.GetValueOrDefault(mark.Key)).ToList().Chunk(MarksAtOnce))
+        foreach (var chunk in marks.Where(mark => mark.Value != _marks.GetValueOrDefault(mark.Key)).ToList().Chunk(MarksAtOnce))
         {
-            await _context.MarkAsync(some.ToDictionary(), cancellation).ConfigureAwait(false);
-            foreach (var (name, value) in some)
+            await _context.MarkAsync(chunk.ToDictionary(), cancellation).ConfigureAwait(false);
+            foreach (var (name, value) in chunk)
             {
                 if (value is null)
                 {

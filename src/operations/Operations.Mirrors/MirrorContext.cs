@@ -56,18 +56,18 @@ public sealed class MirrorContext
     /// <exception cref="ClientException">The topic's state has changed since it was read.</exception>
     public Task MarkAsync(MirrorTopic topic, IReadOnlyDictionary<string, string?> marks, CancellationToken cancellation)
     {
-        var named = Named(topic);
-        named.Values = [.. marks.Select(mark => new AlterMirrorRequest.NamedValue { Name = mark.Key, Value = mark.Value })];
-        return ChangeAsync(MirrorAction.Mark, new() { Topics = [named] }, cancellation);
+        var alteredTopic = Named(topic);
+        alteredTopic.Values = [.. marks.Select(mark => new AlterMirrorRequest.NamedValue { Name = mark.Key, Value = mark.Value })];
+        return ChangeAsync(MirrorAction.Mark, new() { Topics = [alteredTopic] }, cancellation);
     }
 
     /// <summary>Stores small facts about the whole mirror. A null value removes one.</summary>
     public async Task MarkAsync(IReadOnlyDictionary<string, string?> marks, CancellationToken cancellation)
     {
         const int PerRequest = 500;
-        foreach (var some in marks.Select(mark => new AlterMirrorRequest.Setting { Name = mark.Key, Value = mark.Value }).Chunk(PerRequest))
+        foreach (var chunk in marks.Select(mark => new AlterMirrorRequest.Setting { Name = mark.Key, Value = mark.Value }).Chunk(PerRequest))
         {
-            await ChangeAsync(MirrorAction.Mark, new() { Settings = [.. some] }, cancellation);
+            await ChangeAsync(MirrorAction.Mark, new() { Settings = [.. chunk] }, cancellation);
         }
     }
 
@@ -98,7 +98,14 @@ public sealed class MirrorContext
         request.Mirror = Name;
         request.SourceClusterId = Stored.SourceClusterId;
         request.Action = (sbyte)action;
-        request.Topics.ForEach(topic => topic.Note = topic.Note is null ? null : Settings.Hide(topic.Note));
+        foreach (var topic in request.Topics)
+        {
+            if (topic.Note is not null)
+            {
+                topic.Note = Settings.Hide(topic.Note);
+            }
+        }
+
         return _link.Host.ChangeAsync(request, cancellation);
     }
 }

@@ -65,32 +65,33 @@ public sealed record MirrorDrill(
         [
             .. from round in mirror.Rounds
                from note in round.Notes
-               where round.Kind == RoundKinds.Topics ? note.IsWarning : PositionRounds.Any(known => known.Kind == round.Kind)
+               where IsRelevantNote(round, note)
                select (round.Kind, note),
         ];
         var connectors = notes.Where(note => note.Kind == Connectors).Select(note => GroupOutputs.SinkPrefix + note.Note.Subject).ToHashSet();
         var errors = new Dictionary<string, ClientException>();
         var positions = new List<DrilledPosition>();
-        foreach (var (some, areShare) in OffsetTransfer.Portions(await own.Admin.ListGroupsAsync(cancellation: cancellation)))
+        foreach (var (chunk, areShare) in OffsetTransfer.Portions(await own.Admin.ListGroupsAsync(cancellation: cancellation)))
         {
-            var groups = await LocalGroup.ReadAsync(own.Admin, some.Select(group => group.Id), areShare, errors, cancellation);
+            var groups = await LocalGroup.ReadAsync(own.Admin, chunk.Select(group => group.Id), areShare, errors, cancellation);
             positions.AddRange(groups.SelectMany(group => PositionsOf(group, connectors.Contains(group.Id), topics, bounds)));
         }
 
         // A reader's offset may be newer than the last end that the source has reported to the partition's leader.
-        var read = positions.ToLookup(position => position.Partition, position => position.Lost?.Last + 1);
-        return new MirrorDrill(
-            [.. gaps.Select(gap => gap with { Missing = read[gap.Partition].Select(end => end - gap.EndOffset).Append(gap.Missing).Max() })],
-            [
-                .. positions.OrderBy(position => position.Kind, StringComparer.Ordinal).ThenBy(position => position.Name, StringComparer.Ordinal)
-                    .ThenBy(position => position.Partition.Topic, StringComparer.Ordinal).ThenBy(position => position.Partition.Partition),
-            ],
-            notes,
-            [
-                .. FindUnknown(mirror, topics),
-                .. FindUnknown(positions),
-                .. errors.Select(error => $"The group {error.Key} cannot be read. {error.Value.Message}"),
-            ])
+        var readEnds = positions.ToLookup(position => position.Partition, position => position.Lost?.Last + 1);
+        var provenGaps = gaps.Select(gap => gap with
+        {
+            Missing = readEnds[gap.Partition].Select(end => end - gap.EndOffset).Append(gap.Missing).Max(),
+        });
+        var sortedPositions = positions
+            .OrderBy(position => position.Kind, StringComparer.Ordinal)
+            .ThenBy(position => position.Name, StringComparer.Ordinal)
+            .ThenBy(position => position.Partition.Topic, StringComparer.Ordinal)
+            .ThenBy(position => position.Partition.Partition);
+        var unknown = FindUnknown(mirror, topics)
+            .Concat(FindUnknown(positions))
+            .Concat(errors.Select(error => $"The group {error.Key} cannot be read. {error.Value.Message}"));
+        return new MirrorDrill([.. provenGaps], [.. sortedPositions], notes, [.. unknown])
         {
             NextSteps = [.. NextStepsOf(mirror)],
         };
@@ -125,6 +126,16 @@ public sealed record MirrorDrill(
         _ => null,
     };
 
+    private static bool IsRelevantNote(MirrorRound round, MirrorNote note)
+    {
+        if (round.Kind == RoundKinds.Topics)
+        {
+            return note.IsWarning;
+        }
+
+        return PositionRounds.Any(known => known.Kind == round.Kind);
+    }
+
     /// <summary>Leaves out the positions of this cluster's own readers, unless the cutover would move them.</summary>
     private static IEnumerable<DrilledPosition> PositionsOf(
         LocalGroup group, bool isConnector, List<MirrorTopic> topics, Dictionary<TopicPartition, PartitionBounds> bounds)
@@ -143,8 +154,15 @@ public sealed record MirrorDrill(
                 var processed = isMirrored ? source : null;
                 if (isMirrored || next < here!.Offset)
                 {
-                    var repeated = OffsetSpan.Of(next, processed is { } offset ? Math.Min(offset, known.SharedEnd) : null);
-                    yield return new(kind, name, partition, source, next, repeated, OffsetSpan.Of(next is null ? null : known.SharedEnd, processed));
+                    OffsetSpan? repeated = null;
+                    OffsetSpan? lost = null;
+                    if (next is not null && processed is { } offset)
+                    {
+                        repeated = OffsetSpan.Of(next, Math.Min(offset, known.SharedEnd));
+                        lost = OffsetSpan.Of(known.SharedEnd, offset);
+                    }
+
+                    yield return new(kind, name, partition, source, next, repeated, lost);
                 }
             }
         }
@@ -152,10 +170,19 @@ public sealed record MirrorDrill(
 
     private static (string Kind, string Name) Classify(LocalGroup group, bool isConnector)
     {
-        var query = group.Id.IndexOf(QueryInfix, StringComparison.Ordinal);
-        return isConnector ? (Connector, group.Id[GroupOutputs.SinkPrefix.Length..])
-            : query >= 0 && group.Id.StartsWith(GroupOutputs.SqlPrefix, StringComparison.Ordinal) ? ("query", group.Id[(query + QueryInfix.Length)..])
-            : (group.IsShare ? ShareGroup : "group", group.Id);
+        if (isConnector)
+        {
+            return (Connector, group.Id[GroupOutputs.SinkPrefix.Length..]);
+        }
+
+        var infixIndex = group.Id.IndexOf(QueryInfix, StringComparison.Ordinal);
+        if (infixIndex >= 0 && group.Id.StartsWith(GroupOutputs.SqlPrefix, StringComparison.Ordinal))
+        {
+            return ("query", group.Id[(infixIndex + QueryInfix.Length)..]);
+        }
+
+        var kind = group.IsShare ? ShareGroup : "group";
+        return (kind, group.Id);
     }
 
     /// <summary>A setting whose value is hidden has null.</summary>
@@ -198,8 +225,9 @@ public sealed record MirrorDrill(
             else if (mirror.IsPaused || round is not { Error: null, Age: not null })
             {
                 var age = round?.Age is { } known ? $"{known.TotalSeconds:0} s ago" : "at an unknown time";
+                var reason = mirror.IsPaused ? "The mirror is paused." : round?.Error ?? "No round is reported.";
                 yield return $"The source's {kind} were last read {age}. What they have processed since is repeated too, and new ones are missing. "
-                    + (mirror.IsPaused ? "The mirror is paused." : round?.Error ?? "No round is reported.");
+                    + reason;
             }
         }
     }

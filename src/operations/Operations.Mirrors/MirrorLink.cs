@@ -73,10 +73,16 @@ public sealed class MirrorLink(StoredMirror mirror, IMirrorHost host, MilenaClie
 
     /// <summary>The mirror as it is now.</summary>
     /// <returns>Null if it was stopped, or has other settings than this link.</returns>
-    public MirrorContext? FindContext() =>
-        host.Find(Name) is { } now && now.Settings.Equals(mirror.Settings) && now.SourceClusterId == mirror.SourceClusterId
-            ? new MirrorContext(this, now)
-            : null;
+    public MirrorContext? FindContext()
+    {
+        if (host.Find(Name) is not { } current)
+        {
+            return null;
+        }
+
+        var isUnchanged = current.Settings.Equals(mirror.Settings) && current.SourceClusterId == mirror.SourceClusterId;
+        return isUnchanged ? new MirrorContext(this, current) : null;
+    }
 
     public async ValueTask DisposeAsync()
     {
@@ -85,7 +91,11 @@ public sealed class MirrorLink(StoredMirror mirror, IMirrorHost host, MilenaClie
             _isDisposed = true;
         }
 
-        await (_source?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_source is not null)
+        {
+            await _source.DisposeAsync();
+        }
+
         await own.DisposeAsync();
     }
 

@@ -30,11 +30,13 @@ public static class MirrorReturns
             {
                 var mirror = (await admin.DescribeMirrorsAsync(name, cancellation))[0];
 
-                // A broker that lags still shows the state from before the request.
-                var waits = mirror.Topics.Where(topic => names.Contains(topic.Name) && topic.State != MirrorState.Following)
-                    .ToLookup(topic => topic.State == MirrorState.HandingBack || topic.Epoch <= before.GetValueOrDefault(topic.Name)?.Epoch);
-                var errors = waits[false].Select(topic => $"The topic '{topic.Name}' has not failed back. {topic.Note}".TrimEnd()).ToList();
-                if (!waits[true].Any())
+                var unfinished = mirror.Topics.Where(topic => names.Contains(topic.Name) && topic.State != MirrorState.Following).ToList();
+                var inProgress = unfinished.FindAll(IsInProgress);
+                var errors = unfinished
+                    .Where(topic => !IsInProgress(topic))
+                    .Select(topic => $"The topic '{topic.Name}' has not failed back. {topic.Note}".TrimEnd())
+                    .ToList();
+                if (inProgress.Count == 0)
                 {
                     if (errors.Count != 0)
                     {
@@ -46,20 +48,26 @@ public static class MirrorReturns
 
                 if (waited.Elapsed >= timeout)
                 {
-                    throw new TimeoutException(string.Join('\n', errors.Concat(waits[true].Select(topic => ProgressOf(mirror, topic)))));
+                    var progress = inProgress.Select(topic => ProgressOf(mirror, topic));
+                    throw new TimeoutException(string.Join('\n', errors.Concat(progress)));
                 }
 
                 await Task.Delay(Poll, cancellation);
             }
 
             return [];
+
+            // A broker that lags still shows the state from before the request.
+            bool IsInProgress(MirrorTopic topic) =>
+                topic.State == MirrorState.HandingBack || topic.Epoch <= before.GetValueOrDefault(topic.Name)?.Epoch;
         }
     }
 
     private static string ProgressOf(MirrorDescription mirror, MirrorTopic topic)
     {
         var round = mirror.Rounds.FirstOrDefault(mirrorRound => mirrorRound.Kind == Back.FailbackCopier.Back);
-        var reason = topic.IsPaused ? "It is paused." : round?.Error ?? round?.Notes.FirstOrDefault(note => note.Subject == topic.Name)?.Text;
+        var roundStatus = round?.Error ?? round?.Notes.FirstOrDefault(note => note.Subject == topic.Name)?.Text;
+        var reason = topic.IsPaused ? "It is paused." : roundStatus;
         return $"The topic '{topic.Name}' is still failing back, and takes no writes here. {reason}".TrimEnd();
     }
 }

@@ -71,8 +71,8 @@ public sealed class MirrorSupervisor : IAsyncDisposable
                 _switches.Remove(ended.Key);
             }
 
-            var asked = (_link.FindContext()?.Topics ?? []).Where(topic => topic.State is MirrorState.CatchingUp or MirrorState.Sealing);
-            foreach (var id in asked.Select(topic => topic.Marks[MirrorMarks.Switch]).Except(_switches.Keys).ToList())
+            var switchingTopics = (_link.FindContext()?.Topics ?? []).Where(topic => topic.State is MirrorState.CatchingUp or MirrorState.Sealing);
+            foreach (var id in switchingTopics.Select(topic => topic.Marks[MirrorMarks.Switch]).Except(_switches.Keys).ToList())
             {
                 var run = new SwitchRun(id, _link, _runs, _finishing);
                 _switches[id] = Supervised(() => run.RunAsync(_stopping.Token));

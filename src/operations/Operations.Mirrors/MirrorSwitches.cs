@@ -29,24 +29,24 @@ public sealed record MirrorGap(TopicPartition Partition, long? EndOffset, long? 
 
         if (gaps.Where(gap => gap.Missing > 0).ToList() is { Count: > 0 } known)
         {
-            sentences.Add($"At least {known.Sum(gap => gap.Missing)} are missing, in {Named(known)}: offsets "
+            sentences.Add($"At least {known.Sum(gap => gap.Missing)} are missing, in {FormatPartitions(known)}: offsets "
                 + $"{string.Join(", ", known.Select(gap => $"{gap.MissingOffsets?.First} to {gap.MissingOffsets?.Last}"))}.");
         }
 
         if (gaps.Where(gap => gap.AbortedFrom is not null).ToList() is { Count: > 0 } aborted)
         {
-            sentences.Add($"Transactions are aborted in {Named(aborted)}, from offset {string.Join(", ", aborted.Select(gap => gap.AbortedFrom))}.");
+            sentences.Add($"Transactions are aborted in {FormatPartitions(aborted)}, from offset {string.Join(", ", aborted.Select(gap => gap.AbortedFrom))}.");
         }
 
         if (gaps.Where(gap => gap.Since is null).ToList() is { Count: > 0 } unknown)
         {
-            sentences.Add($"In {Named(unknown)}, records of any time may be missing.");
+            sentences.Add($"In {FormatPartitions(unknown)}, records of any time may be missing.");
         }
 
         return string.Join(' ', sentences);
 
-        static string Named(List<MirrorGap> some) =>
-            $"partition{(some.Count == 1 ? "" : "s")} {string.Join(", ", some.Select(gap => gap.Partition.Partition))}";
+        static string FormatPartitions(List<MirrorGap> partitionGaps) =>
+            $"partition{(partitionGaps.Count == 1 ? "" : "s")} {string.Join(", ", partitionGaps.Select(gap => gap.Partition.Partition))}";
     }
 }
 
@@ -82,8 +82,10 @@ public static class MirrorSwitches
                 }
 
                 // A broker that lags still shows the state from before the request.
-                if (found.Find(topic => topic.State is not (MirrorState.CatchingUp or MirrorState.Sealing or MirrorState.Switched)
-                    && topic.Epoch > before.GetValueOrDefault(topic.Id)) is { } rejected)
+                var rejected = found.Find(topic =>
+                    topic.State is not (MirrorState.CatchingUp or MirrorState.Sealing or MirrorState.Switched)
+                    && topic.Epoch > before.GetValueOrDefault(topic.Id));
+                if (rejected is not null)
                 {
                     throw new MirrorRejectedException(rejected.Note ?? $"The topic '{rejected.Name}' is {rejected.State} by now.");
                 }
@@ -97,22 +99,7 @@ public static class MirrorSwitches
         public async Task<IReadOnlyList<MirrorGap>> FindMirrorGapsAsync(IEnumerable<MirrorTopic> topics, CancellationToken cancellation = default)
         {
             var now = DateTimeOffset.UtcNow;
-            var gaps = (
-                from topic in topics
-                let reported = topic.Partitions.ToDictionary(partition => partition.Partition)
-                let forced = topic.HasLeftSource() ? ForcedEnds.Find(topic) : null
-                from index in Enumerable.Range(0, topic.PartitionCount)
-                let progress = reported.GetValueOrDefault(index)
-                let ends = index < forced?.Count ? forced[index] : default(LogEnds?)
-                let end = ends?.End ?? progress?.EndOffset
-                select new MirrorGap(
-                    new TopicPartition(topic.Name, index),
-                    end,
-                    progress?.SourceEndOffset - end is { } missing ? Math.Max(0, missing) : null,
-                    now - progress?.CaughtUpAgo)
-                {
-                    AbortedFrom = ends?.Stable < end ? ends?.Stable : null,
-                }).ToList();
+            var gaps = topics.SelectMany(topic => GetReportedGaps(topic, now)).ToList();
             var open = topics.SelectMany(topic => topic.Partitions.Where(partition => partition.HasOpenTransaction)
                 .Select(partition => new TopicPartition(topic.Name, partition.Partition)));
             var stable = await admin.ListOffsetsAsync(open.ToDictionary(partition => partition, _ => OffsetSpec.Latest), true, cancellation);
@@ -125,6 +112,35 @@ public static class MirrorSwitches
                 Since = gap.Since ?? newest.Values.GetValueOrDefault(gap.Partition)?.Timestamp,
                 AbortedFrom = gap.AbortedFrom ?? stable.Values.GetValueOrDefault(gap.Partition)?.Offset,
             });
+        }
+    }
+
+    private static IEnumerable<MirrorGap> GetReportedGaps(MirrorTopic topic, DateTimeOffset now)
+    {
+        var reported = topic.Partitions.ToDictionary(partition => partition.Partition);
+        var forcedEnds = topic.HasLeftSource() ? ForcedEnds.Find(topic) : null;
+        foreach (var index in Enumerable.Range(0, topic.PartitionCount))
+        {
+            var progress = reported.GetValueOrDefault(index);
+            var end = progress?.EndOffset;
+            long? abortedFrom = null;
+            if (forcedEnds is not null && index < forcedEnds.Count)
+            {
+                var forced = forcedEnds[index];
+                end = forced.End;
+                abortedFrom = forced.Stable < forced.End ? forced.Stable : null;
+            }
+
+            long? missing = null;
+            if (progress?.SourceEndOffset is { } sourceEnd && end is { } localEnd)
+            {
+                missing = Math.Max(0, sourceEnd - localEnd);
+            }
+
+            yield return new MirrorGap(new TopicPartition(topic.Name, index), end, missing, now - progress?.CaughtUpAgo)
+            {
+                AbortedFrom = abortedFrom,
+            };
         }
     }
 }

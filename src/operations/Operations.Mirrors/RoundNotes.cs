@@ -20,8 +20,11 @@ internal static class RoundNotes
 
         var hasFailedOver = topics.Any(topic => topic.IsForced) && topics.All(topic => topic.State >= MirrorState.Switched);
         var isOutdated = round.Error is not null || seen.Any(topic => topic.State < MirrorState.Switched);
-        return hasFailedOver && isOutdated && MirrorDrill.NextStepOf(round.Kind) is { } step
-            ? [.. round.Notes.Where(note => note.IsWarning), new("failover", step)]
-            : round.Notes;
+        if (hasFailedOver && isOutdated && MirrorDrill.NextStepOf(round.Kind) is { } step)
+        {
+            return [.. round.Notes.Where(note => note.IsWarning), new("failover", step)];
+        }
+
+        return round.Notes;
     }
 }

@@ -43,9 +43,18 @@ internal sealed class PartitionReplay(
             try
             {
                 var commits = batch.Header.IsControl ? batch.Outcome == ControlRecordType.Commit : !batch.IsAborted;
-                await (isGap ? FillAsync(cancellation)
-                    : batch.Header.IsControl ? EndAsync(tail.WriterFor(batch.Header.ProducerId, commits), commits, cancellation)
-                    : WriteAsync(batch.Header, commits, end, cancellation));
+                if (isGap)
+                {
+                    await FillAsync(cancellation);
+                }
+                else if (batch.Header.IsControl)
+                {
+                    await EndAsync(tail.WriterFor(batch.Header.ProducerId, commits), commits, cancellation);
+                }
+                else
+                {
+                    await WriteAsync(batch.Header, commits, end, cancellation);
+                }
             }
             catch (ClientException e)
             {
@@ -56,7 +65,8 @@ internal sealed class PartitionReplay(
                     await Task.Delay(BusyPause, pace.Time, cancellation);
                 }
 
-                if (!await FollowAsync(TimeSpan.Zero, 0, cancellation) && !isBusy)
+                var hasAdvanced = await FollowAsync(TimeSpan.Zero, 0, cancellation);
+                if (!hasAdvanced && !isBusy)
                 {
                     throw;
                 }
@@ -154,10 +164,12 @@ internal sealed class PartitionReplay(
         // A source that does not know the producer takes any sequence, and so a second batch in place of a first that has failed.
         List<(RecordBatchHeader Header, byte[] Bytes)> batches = [];
         var offset = first.BaseOffset;
-        foreach (var (header, bytes, _) in own.Ahead().Take(_lastWriter == writer.Id ? MaxInFlight : 1))
+        var maxBatches = _lastWriter == writer.Id ? MaxInFlight : 1;
+        foreach (var (header, bytes, _) in own.Ahead().Take(maxBatches))
         {
-            if (header.BaseOffset != offset || offset >= end || header.IsControl || header.IsTransactional != first.IsTransactional
-                || (first.IsTransactional && header.ProducerId != first.ProducerId))
+            var isNextDataBatch = header.BaseOffset == offset && offset < end && !header.IsControl;
+            var isOtherTransaction = first.IsTransactional && header.ProducerId != first.ProducerId;
+            if (!isNextDataBatch || header.IsTransactional != first.IsTransactional || isOtherTransaction)
             {
                 break;
             }
@@ -167,15 +179,16 @@ internal sealed class PartitionReplay(
             offset = header.NextOffset;
         }
 
+        var transactionalId = writer.Slot is { } slot ? transactions.IdOf(slot) : null;
         var responses = await source.ProduceAsync(
-            batches.Select(Stamped), writer.Slot is { } slot ? transactions.IdOf(slot) : null, transactions.HasEpochs, cancellation);
+            batches.Select(Stamped), transactionalId, transactions.HasEpochs, cancellation);
         await ((Task)Task.WhenAll(responses)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         foreach (var ((header, bytes), response) in batches.Zip(responses))
         {
-            var given = await response;
-            if (given != header.BaseOffset)
+            var assignedOffset = await response;
+            if (assignedOffset != header.BaseOffset)
             {
-                throw new ClientException(ErrorCode.OffsetOutOfRange, $"The source has put the batch of offset {header.BaseOffset} at {given}.");
+                throw new ClientException(ErrorCode.OffsetOutOfRange, $"The source has put the batch of offset {header.BaseOffset} at {assignedOffset}.");
             }
 
             tail.Add(header, writer.Slot, first.ProducerId);

@@ -27,16 +27,20 @@ internal sealed class PartitionReturn(TopicPartition name, long switchOffset, lo
     {
         var start = round.Source.StartOf(name);
         var end = round.Source.EndOf(name);
-        if (round != _checkedIn && round.Own.EndOf(name) is var ownEnd && ownEnd < Next)
+        if (round != _checkedIn)
         {
-            throw new MirrorRejectedException($"{name}: it ends at offset {ownEnd} here, and has lost records that the source has, up to {Next}.");
-        }
+            var ownEnd = round.Own.EndOf(name);
+            if (ownEnd < Next)
+            {
+                throw new MirrorRejectedException($"{name}: it ends at offset {ownEnd} here, and has lost records that the source has, up to {Next}.");
+            }
 
-        if (round != _checkedIn && end < Next)
-        {
-            // The source has lost records, which can flow again.
-            _tail = null;
-            checkpoint = 0;
+            if (end < Next)
+            {
+                // The source has lost records, which can be replayed again.
+                _tail = null;
+                checkpoint = 0;
+            }
         }
 
         _checkedIn = round;

@@ -10,19 +10,21 @@ internal static class RecordRuns
     public static List<StoredBatch> Of(StoredBatch batch)
     {
         var header = batch.Header;
-        var isStamped = header.TimestampType == TimestampType.LogAppendTime;
-        if (header.IsControl || (header.RecordCount == header.LastOffsetDelta + 1 && !header.HasDeleteHorizon && !isStamped))
+        var hasAppendTime = header.TimestampType == TimestampType.LogAppendTime;
+        var hasGaps = header.RecordCount != header.LastOffsetDelta + 1;
+        var needsRewrite = hasGaps || header.HasDeleteHorizon || hasAppendTime;
+        if (header.IsControl || !needsRewrite)
         {
             return [batch];
         }
 
-        var packed = batch.Bytes.Span[RecordBatchHeader.Size..];
-        if (!Compression.TryDecompress(header.Codec, packed, Compression.MaxDecompressedBound, out var unpacked, out var reason))
+        var compressed = batch.Bytes.Span[RecordBatchHeader.Size..];
+        if (!Compression.TryDecompress(header.Codec, compressed, Compression.MaxDecompressedBound, out var decompressed, out var reason))
         {
             throw new InvalidDataException($"The batch at offset {header.BaseOffset} cannot be read: {reason}");
         }
 
-        using var section = unpacked!;
+        using var section = decompressed!;
         using var records = new PooledBytes(section.Length);
         List<StoredBatch> runs = [];
         var run = header with
@@ -34,7 +36,7 @@ internal static class RecordRuns
         for (var at = 0; reader.TryRead(out var record); at = reader.Position)
         {
             var offset = header.BaseOffset + record.OffsetDelta;
-            var timestamp = isStamped ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta;
+            var timestamp = hasAppendTime ? header.MaxTimestamp : header.BaseTimestamp + record.TimestampDelta;
             if (run.RecordCount == 0 || offset != run.NextOffset)
             {
                 Seal(run, records, runs);

@@ -41,12 +41,20 @@ internal sealed class SourceTail(long settled)
 
     /// <summary>The producer that takes an application's next batch or marker; null if it needs a new transaction.</summary>
     /// <remarks>
-    /// An open transaction whose records are all gone here cannot be distinguished from one that begins now. So the next transaction with the same
-    /// outcome
-    /// continues it, which is its own at the latest. Each record gets its outcome, whichever marker ends it.
+    /// An open transaction whose records are all gone here cannot be distinguished from one that begins now. So the
+    /// next transaction with the same outcome continues it, which is its own at the latest. Each record gets its
+    /// outcome, whichever marker ends it.
     /// </remarks>
-    public Writer? WriterFor(long ownProducer, bool commits) => WriterOf(ownProducer)
-        ?? _open.Values.Where(open => open.OwnProducer is null && open.Writer.Slot?.Commits == commits).MinBy(open => open.FirstOffset)?.Writer;
+    public Writer? WriterFor(long ownProducer, bool commits)
+    {
+        if (WriterOf(ownProducer) is { } writer)
+        {
+            return writer;
+        }
+
+        var orphans = _open.Values.Where(open => open.OwnProducer is null && open.Writer.Slot?.Commits == commits);
+        return orphans.MinBy(open => open.FirstOffset)?.Writer;
+    }
 
     /// <summary>The transaction that a producer on the source has open; null if none.</summary>
     public OpenTransaction? OpenBy(long sourceProducer) => _open.GetValueOrDefault(sourceProducer);
@@ -66,8 +74,14 @@ internal sealed class SourceTail(long settled)
         Settle();
     }
 
-    /// <summary>Takes all batches so far for ours.</summary>
-    public void Settle() => Settled = HasOpenTransaction ? Settled : Next;
+    /// <summary>Accepts all batches so far as part of the replay.</summary>
+    public void Settle()
+    {
+        if (!HasOpenTransaction)
+        {
+            Settled = Next;
+        }
+    }
 
     /// <summary>As <see cref="Add"/>, for a batch that may be another writer's: only what follows it shows that.</summary>
     public void Pass(in RecordBatchHeader batch, Slot? slot = null, long? ownProducer = null)
@@ -87,7 +101,7 @@ internal sealed class SourceTail(long settled)
         Next = batch.NextOffset;
     }
 
-    private static int SequenceOf(long offset, long run) => (int)((offset - run) & int.MaxValue);
+    private static int SequenceOf(long offset, long runStart) => (int)((offset - runStart) & int.MaxValue);
 
     /// <param name="OwnProducer">The producer of the transaction here; null if all its records that have flowed back are gone here.</param>
     public sealed record OpenTransaction(Writer Writer, long FirstOffset, long? OwnProducer);

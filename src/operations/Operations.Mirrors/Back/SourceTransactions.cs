@@ -45,7 +45,16 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
         return response.Message.FinalizedFeatures.Exists(feature => feature is { Name: "transaction.version", MaxVersionLevel: >= WithEpochs });
     }
 
-    public string IdOf(Slot slot) => $"{Prefix}{source.Name}-{slot.Commits switch { true => "c", false => "a", null => "" }}{slot.Number}";
+    public string IdOf(Slot slot)
+    {
+        var outcome = slot.Commits switch
+        {
+            true => "c",
+            false => "a",
+            null => "",
+        };
+        return $"{Prefix}{source.Name}-{outcome}{slot.Number}";
+    }
 
     /// <summary>The slot that has a producer id now; null for a producer that is not ours.</summary>
     public async Task<Slot?> SlotOfAsync(long producerId, CancellationToken cancellation)
@@ -113,8 +122,9 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
     {
         var slot = writer.Slot!.Value;
         var request = new EndTxnRequest { TransactionalId = IdOf(slot), ProducerId = writer.Id, ProducerEpoch = writer.Epoch, Committed = commit };
+        var maxVersion = hasEpochs ? short.MaxValue : LastEndWithoutEpochs;
         var response = await RequestAsync<EndTxnResponse>(
-            slot, ApiKey.EndTxn, hasEpochs ? short.MaxValue : LastEndWithoutEpochs, request, txnResponse => txnResponse.ErrorCode, cancellation);
+            slot, ApiKey.EndTxn, maxVersion, request, txnResponse => txnResponse.ErrorCode, cancellation);
         return hasEpochs ? new Writer(slot, response.ProducerId, response.ProducerEpoch, 0) : writer;
     }
 
@@ -159,17 +169,18 @@ internal sealed class SourceTransactions(AdminClient admin, PartitionLink source
 
     /// <summary>Asks once: before a request is repeated, the caller must see whether another supervisor has gone on.</summary>
     private async Task<T> RequestAsync<T>(
-        Slot slot, ApiKey key, short newest, IRequestMessage request, Func<T, ErrorCode> errorOf, CancellationToken cancellation)
+        Slot slot, ApiKey key, short maxVersion, IRequestMessage request, Func<T, ErrorCode> errorOf, CancellationToken cancellation)
         where T : IResponseMessage
     {
         if (!_coordinators.TryGetValue(slot, out var coordinator))
         {
-            _coordinators[slot] = coordinator = new CoordinatorConnection(source.Cluster, IdOf(slot), source.Lane, CoordinatorKind.Transaction);
+            coordinator = new CoordinatorConnection(source.Cluster, IdOf(slot), source.Lane, CoordinatorKind.Transaction);
+            _coordinators[slot] = coordinator;
         }
 
         var broker = await coordinator.LocateAsync(cancellation);
         var connection = await source.Cluster.ConnectAsync(broker, ConnectionUse.Calls, cancellation, source.Lane);
-        var result = await OlderVersions.RequestAsync<T>(connection, key, newest, request, source.Cluster.Options.RequestTimeout, cancellation);
+        var result = await OlderVersions.RequestAsync<T>(connection, key, maxVersion, request, source.Cluster.Options.RequestTimeout, cancellation);
         var error = errorOf(result);
         if (error != ErrorCode.None)
         {

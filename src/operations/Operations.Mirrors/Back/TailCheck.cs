@@ -12,10 +12,16 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogR
     public static async Task CompareEndsAsync(
         PartitionLink source, PartitionLink own, long first, long end, bool isForced, CancellationToken cancellation)
     {
-        for (var offset = end - 1; offset >= first && await own.AtAsync(offset, cancellation) is { Outcome: ControlRecordType.Abort }; offset--)
+        for (var offset = end - 1; offset >= first; offset--)
         {
-            var theirs = await source.AtAsync(offset, cancellation);
-            if (theirs?.Outcome != ControlRecordType.Abort && (isForced || theirs?.Header.RecordCount > 0))
+            if (await own.AtAsync(offset, cancellation) is not { Outcome: ControlRecordType.Abort })
+            {
+                break;
+            }
+
+            var sourceBatch = await source.AtAsync(offset, cancellation);
+            var mustBeAbortMarker = isForced || sourceBatch?.Header.RecordCount > 0;
+            if (sourceBatch?.Outcome != ControlRecordType.Abort && mustBeAbortMarker)
             {
                 throw new MirrorRejectedException(
                     $"{source.Name}: the cutover has aborted a transaction at offset {offset}, and the source has something else there.");
@@ -26,12 +32,17 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogR
     /// <exception cref="MirrorRejectedException">A transaction is open on the source that the replay cannot continue.</exception>
     public static void RejectStrays(SourceTail tail, TopicPartition name)
     {
-        if (tail.FindStray() is { } stray)
+        if (tail.FindStray() is not { } stray)
         {
-            throw Parted(tail, name, stray.Writer.Slot is null
-                ? $"another writer has a transaction open on the source, from offset {stray.FirstOffset}."
-                : $"the transaction from offset {stray.FirstOffset} is open on the source, and its records here were removed meanwhile.");
+            return;
         }
+
+        if (stray.Writer.Slot is null)
+        {
+            throw Parted(tail, name, $"another writer has a transaction open on the source, from offset {stray.FirstOffset}.");
+        }
+
+        throw Parted(tail, name, $"the transaction from offset {stray.FirstOffset} is open on the source, and its records here were removed meanwhile.");
     }
 
     /// <summary>Moves the tail to the source's high watermark.</summary>
@@ -97,7 +108,9 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogR
 
         // A transactional id gets a new producer id when its epochs are used up, so the batches of a former one are known by their content.
         var slot = await transactions.SlotOfAsync(header.ProducerId, cancellation);
-        if (ours is { Header.IsTransactional: false } or { Header.IsControl: true } || (slot is null && !AreAlike(header, ours?.Header)))
+        var isOtherKindHere = ours is { Header.IsTransactional: false } or { Header.IsControl: true };
+        var isUnknownProducer = slot is null && !AreAlike(header, ours?.Header);
+        if (isOtherKindHere || isUnknownProducer)
         {
             throw Foreign();
         }
@@ -125,10 +138,7 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogR
             return;
         }
 
-        var isOurs = ours is { } batch
-            ? batch.Outcome == marker.Outcome && batch.Header.ProducerId == (open.OwnProducer ?? batch.Header.ProducerId)
-            : marker.Outcome == ControlRecordType.Commit || open.OwnProducer is null;
-        if (!isOurs)
+        if (!IsReplayedMarker(marker, ours, open))
         {
             throw Parted(
                 tail,
@@ -137,6 +147,17 @@ internal sealed class TailCheck(SourceTail tail, PartitionLink source, LocalLogR
                 + $"offset {marker.Header.BaseOffset} that is not here. It does so after the transaction's timeout. "
                 + "Readers of committed records find that transaction here alone.");
         }
+    }
+
+    private static bool IsReplayedMarker(StoredBatch marker, StoredBatch? ours, SourceTail.OpenTransaction open)
+    {
+        if (ours is not { } batch)
+        {
+            return marker.Outcome == ControlRecordType.Commit || open.OwnProducer is null;
+        }
+
+        var matchesProducer = open.OwnProducer is null || open.OwnProducer == batch.Header.ProducerId;
+        return batch.Outcome == marker.Outcome && matchesProducer;
     }
 
     private MirrorRejectedException Foreign() => Parted(

@@ -37,19 +37,30 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     public async Task<bool> RunAsync(MirrorTopic topic, FailbackRound round, IReadOnlyList<long>? finalEnds, CancellationToken cancellation)
     {
         var began = time.GetTimestamp();
-        var isAskedFor = topic.State != MirrorState.Switched;
+        var isRequested = topic.State != MirrorState.Switched;
         IsBusy = false;
-        _rest = (topic.Epoch, began, isAskedFor ? TimeSpan.Zero : WatchInterval);
+        _rest = (topic.Epoch, began, isRequested ? TimeSpan.Zero : WatchInterval);
         try
         {
             var obstacles = new FailbackBlockers(topic, round);
             Reject(obstacles.OfTopic);
             AddPartitions(topic, round);
-            Note = isAskedFor
-                ? await ReturnAsync(topic, round, obstacles, finalEnds, cancellation)
-                : await WatchAsync(topic, round, obstacles, cancellation);
+            if (isRequested)
+            {
+                Note = await ReturnAsync(topic, round, obstacles, finalEnds, cancellation);
+            }
+            else
+            {
+                Note = await WatchAsync(topic, round, obstacles, cancellation);
+            }
+
             _failingSince = null;
-            return finalEnds is not null && _isCleared && round.Source.PartitionsOf(topic.Name) >= finalEnds.Count
+            if (finalEnds is null || !_isCleared)
+            {
+                return false;
+            }
+
+            return round.Source.PartitionsOf(topic.Name) >= finalEnds.Count
                 && _partitions.Select(partition => partition.Settled).SequenceEqual(finalEnds);
         }
         catch (Exception e) when (IsPermanent(e))
@@ -57,7 +68,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
             // A survey reads all that waits, and must not run all the time.
             _isCleared = false;
             _rest = (topic.Epoch, began, WatchInterval + (10 * time.GetElapsedTime(began)));
-            Note = new MirrorNote(topic.Name, $"Records cannot flow back. {e.Message}", IsWarning: isAskedFor);
+            Note = new MirrorNote(topic.Name, $"Records cannot flow back. {e.Message}", IsWarning: isRequested);
             if (finalEnds is not null)
             {
                 await round.Context.MoveAsync([topic], MirrorState.Returning, $"It takes writes again. {Note.Text}", cancellation);
@@ -65,7 +76,13 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         }
         catch (Exception e) when (e is ClientException || Errors.IsLostConnection(e))
         {
-            var isWarning = isAskedFor && time.GetElapsedTime(_failingSince ??= began) > Timeout;
+            var isWarning = false;
+            if (isRequested)
+            {
+                _failingSince ??= began;
+                isWarning = time.GetElapsedTime(_failingSince.Value) > Timeout;
+            }
+
             Note = new MirrorNote(topic.Name, $"Failback is delayed, and is retried. {e.Message}", isWarning);
         }
         finally
@@ -77,11 +94,16 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     }
 
     /// <summary>By partition, the offset up to which a supervisor has last stored that both logs agree.</summary>
-    public static List<long> CheckpointsOf(MirrorTopic topic) =>
-    [
-        .. Enumerable.Range(0, int.MaxValue).Select(chunk => topic.Marks.GetValueOrDefault(MarkOf(chunk))).TakeWhile(text => text is not null)
-            .SelectMany(text => text!.Split(',')).Select(offset => long.Parse(offset, CultureInfo.InvariantCulture)),
-    ];
+    public static List<long> CheckpointsOf(MirrorTopic topic)
+    {
+        List<long> checkpoints = [];
+        for (var chunk = 0; topic.Marks.GetValueOrDefault(MarkOf(chunk)) is { } text; chunk++)
+        {
+            checkpoints.AddRange(text.Split(',').Select(offset => long.Parse(offset, CultureInfo.InvariantCulture)));
+        }
+
+        return checkpoints;
+    }
 
     /// <summary>Whether only an operator can remove the cause, if anybody can.</summary>
     private static bool IsPermanent(Exception error) => error is MirrorRejectedException or NotSupportedException or ClientException
@@ -106,12 +128,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         _isCleared = false;
         try
         {
-            await ForEachAsync(
-                round,
-                (partition, lane) => round.Source.EndOf(partition.Name) == partition.Next && !topic.IsForced
-                    ? Task.CompletedTask
-                    : partition.CheckAsync(round, lane, finalEnd: null, cancellation),
-                cancellation);
+            await ForEachAsync(round, CheckPartitionAsync, cancellation);
         }
         catch (MirrorRejectedException e)
         {
@@ -119,9 +136,27 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         }
 
         _partitions.ForEach(partition => Reject(obstacles.OfRetention(partition.Name, partition.Next)));
-        return Waiting(round) == 0 ? null
-            : obstacles.OfTimestamps is { } stamped ? new MirrorNote(topic.Name, $"Records cannot flow back. {stamped}")
-            : obstacles.Outlook();
+        if (Waiting(round) == 0)
+        {
+            return null;
+        }
+
+        if (obstacles.OfTimestamps is { } timestampError)
+        {
+            return new MirrorNote(topic.Name, $"Records cannot flow back. {timestampError}");
+        }
+
+        return obstacles.Outlook();
+
+        Task CheckPartitionAsync(PartitionReturn partition, int lane)
+        {
+            if (round.Source.EndOf(partition.Name) == partition.Next && !topic.IsForced)
+            {
+                return Task.CompletedTask;
+            }
+
+            return partition.CheckAsync(round, lane, finalEnd: null, cancellation);
+        }
     }
 
     private async Task<MirrorNote> ReturnAsync(
@@ -129,7 +164,7 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     {
         if (!_isCleared)
         {
-            await ForEachAsync(round, ClearAsync, cancellation);
+            await ForEachAsync(round, CheckAndSurveyAsync, cancellation);
             await Services.ForkCopy.ReturnAsync(round.Context, topic.Name, cancellation);
             await round.Context.MarkFlowAsync(topic, cancellation);
             _isCleared = true;
@@ -156,15 +191,23 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
         async Task CheckAsync(PartitionReturn partition, int lane)
         {
             var index = partition.Name.Partition;
-            await partition.CheckAsync(round, lane, index < finalEnds?.Count ? finalEnds[index] : null, cancellation);
+            long? finalEnd = index < finalEnds?.Count ? finalEnds[index] : null;
+            await partition.CheckAsync(round, lane, finalEnd, cancellation);
             Reject(obstacles.OfRetention(partition.Name, partition.Next));
-            Reject(partition.Next < round.Own.EndOf(partition.Name) ? obstacles.OfTimestamps : null);
+            if (partition.Next < round.Own.EndOf(partition.Name))
+            {
+                Reject(obstacles.OfTimestamps);
+            }
         }
 
-        async Task ClearAsync(PartitionReturn partition, int lane)
+        async Task CheckAndSurveyAsync(PartitionReturn partition, int lane)
         {
             await CheckAsync(partition, lane);
-            Reject(obstacles.NeedsSurvey ? obstacles.OfSurvey(partition.Name, await partition.SurveyAsync(round, lane, cancellation)) : null);
+            if (obstacles.NeedsSurvey)
+            {
+                var survey = await partition.SurveyAsync(round, lane, cancellation);
+                Reject(obstacles.OfSurvey(partition.Name, survey));
+            }
         }
 
         async Task FlowAsync(PartitionReturn partition, int lane)
@@ -185,8 +228,8 @@ internal sealed class TopicReturn(ByteRate rate, TimeProvider time)
     {
         var all = Task.WhenAll(_partitions.Shuffle().Select(partition => round.InLaneAsync(lane => work(partition, lane), cancellation)));
         await all.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        var lasting = all.Exception?.InnerExceptions.Where(IsPermanent).MinBy(error => error.Message, StringComparer.Ordinal);
-        await (lasting is null ? all : Task.FromException(lasting));
+        var permanentError = all.Exception?.InnerExceptions.Where(IsPermanent).MinBy(error => error.Message, StringComparer.Ordinal);
+        await (permanentError is null ? all : Task.FromException(permanentError));
     }
 
     private void AddPartitions(MirrorTopic topic, FailbackRound round)

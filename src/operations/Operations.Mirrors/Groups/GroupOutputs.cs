@@ -32,8 +32,22 @@ internal static partial class GroupOutputs
         var inputs = offsets.Keys.Union(here.Offsets.Keys).Select(partition => partition.Topic).ToHashSet();
         var isStreams = group.StartsWith(SqlPrefix, StringComparison.Ordinal) || inputs.Any(IsInternal)
             || offsets.Values.Any(offset => IsOfStreams(offset.Metadata));
-        return missing => IsInternal(missing.Partition.Topic)
-            || (!inputs.Contains(missing.Partition.Topic) && (isStreams || missing.IsTransactional));
+        return MayBeOutput;
+
+        bool MayBeOutput(MissingRecords missing)
+        {
+            if (IsInternal(missing.Partition.Topic))
+            {
+                return true;
+            }
+
+            if (inputs.Contains(missing.Partition.Topic))
+            {
+                return false;
+            }
+
+            return isStreams || missing.IsTransactional;
+        }
 
         bool IsInternal(string topic) => IsRepartition(group, topic)
             || (topic.StartsWith($"{group}-", StringComparison.Ordinal) && topic.EndsWith("-changelog", StringComparison.Ordinal));
@@ -46,8 +60,10 @@ internal static partial class GroupOutputs
     /// <summary>
     /// Kafka Streams commits, in Base64, a version of 1 or 2 and the partition's time in 8 bytes. Milena's library begins with the task's time.
     /// </summary>
-    private static bool IsOfStreams(string metadata) => TaskTime().IsMatch(metadata)
-        || (Base64.IsValid(metadata, out var length) && length > sizeof(long) && Convert.FromBase64String(metadata)[0] is 1 or 2);
+    private static bool IsOfStreams(string metadata) => TaskTime().IsMatch(metadata) || IsKafkaStreamsMetadata(metadata);
+
+    private static bool IsKafkaStreamsMetadata(string metadata) =>
+        Base64.IsValid(metadata, out var length) && length > sizeof(long) && Convert.FromBase64String(metadata)[0] is 1 or 2;
 
     [GeneratedRegex("-(repartition|subscription-(registration|response)-topic|SUBSCRIPTION-(REGISTRATION|RESPONSE)-[0-9]+-topic)$")]
     private static partial Regex RepartitionSuffix();

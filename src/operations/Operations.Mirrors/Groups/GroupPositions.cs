@@ -21,9 +21,9 @@ internal sealed class GroupPositions
         MirrorContext context, IEnumerable<LocalGroup> groups, Dictionary<string, Dictionary<TopicPartition, CommittedOffset>> source,
         IReadOnlyCollection<string>? outputs, bool onlyLost, CancellationToken cancellation)
     {
-        var left = context.Topics.Where(topic => topic.HasLeftSource()).ToList();
-        var forced = left.Where(topic => topic.IsForced).Select(topic => topic.Name).ToHashSet();
-        var switched = left.Where(topic => topic.State != MirrorState.Sealing).Select(topic => topic.Name).ToHashSet();
+        var detachedTopics = context.Topics.Where(topic => topic.HasLeftSource()).ToList();
+        var forced = detachedTopics.Where(topic => topic.IsForced).Select(topic => topic.Name).ToHashSet();
+        var switched = detachedTopics.Where(topic => topic.State != MirrorState.Sealing).Select(topic => topic.Name).ToHashSet();
         var changed = new List<(LocalGroup Here, TrackedGroup Tracked)>();
         List<MissingRecords>? backlog = null;
         foreach (var group in groups)
@@ -35,29 +35,30 @@ internal sealed class GroupPositions
                 continue;
             }
 
-            var tracked = _groups[group.Id] = _groups.GetValueOrDefault(group.Id) ?? new(group.Id, group.IsShare);
+            var tracked = _groups.GetValueOrDefault(group.Id) ?? new(group.Id, group.IsShare);
+            _groups[group.Id] = tracked;
             tracked.KeepStored(group, offsets.Keys);
             if (tracked.Positions.IsReleased(offsets))
             {
                 continue;
             }
 
-            backlog ??= await Backlog.ReadAsync(context, onlyLost ? left.ConvertAll(topic => topic.Name) : outputs, cancellation);
+            backlog ??= await Backlog.ReadAsync(context, onlyLost ? detachedTopics.ConvertAll(topic => topic.Name) : outputs, cancellation);
 
             // A group that goes on at the source after a topic has left it does not write to that topic.
-            var goesOn = outputs is null && !offsets.Keys.Any(partition => forced.Contains(partition.Topic))
+            var continuesAtSource = outputs is null && !offsets.Keys.Any(partition => forced.Contains(partition.Topic))
                 && offsets.Any(offset => offset.Value.Offset != group.Offsets.GetValueOrDefault(offset.Key)?.SourceOffset);
-            var results = backlog.FindAll(missing => mayWrite(missing) && !(goesOn && switched.Contains(missing.Partition.Topic)));
+            var results = backlog.FindAll(missing => mayWrite(missing) && !(continuesAtSource && switched.Contains(missing.Partition.Topic)));
             tracked.Positions.Add(offsets, results.ToDictionary(missing => missing.Partition, missing => missing.Required));
             tracked.WaitsForLostRecords = results.Exists(missing => missing.IsLost && tracked.Positions.Newest.ContainsKey(missing.Partition));
             changed.Add((group, tracked));
         }
 
         await ReleaseAsync(context, changed.ConvertAll(group => group.Tracked), cancellation);
-        var held = changed.Where(group => group.Tracked.Positions.IsPending)
+        var releasedOffsets = changed.Where(group => group.Tracked.Positions.IsPending)
             .ToDictionary(group => group.Here.Id, group => ReleasedOf(group.Here, group.Tracked));
         changed.ForEach(group => group.Tracked.LastSeen = group.Here.Offsets);
-        return held;
+        return releasedOffsets;
     }
 
     /// <summary>Writes the newest offsets whose results have arrived, for the groups that are held back. Needs no source.</summary>
@@ -68,19 +69,23 @@ internal sealed class GroupPositions
         await ReleaseAsync(context, groups.ConvertAll(group => group.Value), cancellation);
         foreach (var kind in groups.GroupBy(group => group.Value.IsShare, group => group.Key))
         {
-            foreach (var some in kind.Chunk(OffsetTransfer.GroupsAtOnce))
+            foreach (var chunk in kind.Chunk(OffsetTransfer.GroupsAtOnce))
             {
-                await transfer.RepeatAsync(some, kind.Key, WriteAsync, cancellation);
+                await transfer.RepeatAsync(chunk, kind.Key, WriteAsync, cancellation);
             }
         }
 
-        Task<List<string>> WriteAsync(List<LocalGroup> here) => transfer.WriteAsync(
-            here.Where(group => _groups[group.Id].Positions.IsPending || !group.Stored.HasMembers),
-            here.ToDictionary(group => group.Id, group => group.Offsets
-                .Where(offset => offset.Value.SourceOffset >= 0 && transfer.LimitOf(offset.Key) is not null)
-                .ToDictionary(offset => offset.Key, offset => new CommittedOffset(offset.Value.SourceOffset, offset.Value.Metadata))),
-            here.ToDictionary(group => group.Id, Offsets (group) => _groups[group.Id].Released),
-            cancellation);
+        Task<List<string>> WriteAsync(List<LocalGroup> localGroups)
+        {
+            var writable = localGroups.Where(group => _groups[group.Id].Positions.IsPending || !group.Stored.HasMembers);
+            var sourceOffsets = localGroups.ToDictionary(group => group.Id, GetSourceOffsets);
+            var released = localGroups.ToDictionary(group => group.Id, Offsets (group) => _groups[group.Id].Released);
+            return transfer.WriteAsync(writable, sourceOffsets, released, cancellation);
+        }
+
+        Dictionary<TopicPartition, CommittedOffset> GetSourceOffsets(LocalGroup group) => group.Offsets
+            .Where(offset => offset.Value.SourceOffset >= 0 && transfer.LimitOf(offset.Key) is not null)
+            .ToDictionary(offset => offset.Key, offset => new CommittedOffset(offset.Value.SourceOffset, offset.Value.Metadata));
     }
 
     /// <summary>What a group waits for, as a sentence; null for nothing.</summary>
@@ -95,10 +100,12 @@ internal sealed class GroupPositions
         var text = tracked.WaitsForLostRecords
             ? $"It continues here before its last offsets at the source, because records that may be its results never arrived: {results}."
             : $"Its newest offsets are pending until records that may be its results have arrived: {results}.";
-        var purged = tracked.PurgedTopic is { } topic
-            ? $" Without these results it skips records that the source has deleted from {topic}, unless its inputs are reset to an earlier time."
-            : "";
-        return (text + purged, tracked.WaitsForLostRecords);
+        if (tracked.PurgedTopic is { } topic)
+        {
+            text += $" Without these results it skips records that the source has deleted from {topic}, unless its inputs are reset to an earlier time.";
+        }
+
+        return (text, tracked.WaitsForLostRecords);
     }
 
     /// <summary>Forgets all other groups.</summary>
@@ -126,8 +133,18 @@ internal sealed class GroupPositions
     /// Leaves out the released offsets that would take one away from a consumer that is starting here: <see cref="OffsetRefresh"/> has just
     /// written it, and the consumer has yet to read it.
     /// </summary>
-    private static Offsets ReleasedOf(LocalGroup group, TrackedGroup tracked) => tracked.Released
-        .Where(released => !group.Offsets.TryGetValue(released.Key, out var here) || here.Offset <= released.Value.Offset
-            || (!here.IsRead && tracked.LastSeen?.GetValueOrDefault(released.Key)?.Offset == here.Offset))
-        .ToDictionary();
+    private static Offsets ReleasedOf(LocalGroup group, TrackedGroup tracked)
+    {
+        return tracked.Released.Where(released => CanWrite(released.Key, released.Value)).ToDictionary();
+
+        bool CanWrite(TopicPartition partition, CommittedOffset released)
+        {
+            if (!group.Offsets.TryGetValue(partition, out var local) || local.Offset <= released.Offset)
+            {
+                return true;
+            }
+
+            return !local.IsRead && tracked.LastSeen?.GetValueOrDefault(partition)?.Offset == local.Offset;
+        }
+    }
 }

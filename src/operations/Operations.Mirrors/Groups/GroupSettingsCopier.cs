@@ -19,14 +19,14 @@ internal sealed class GroupSettingsCopier : IMirrorCopier
         var source = new Dictionary<(string Group, string Name), string>();
         var here = new Dictionary<(string Group, string Name), string>();
         var errors = new List<ClientException>();
-        foreach (var some in groups.Chunk(OffsetTransfer.GroupsAtOnce))
+        foreach (var chunk in groups.Chunk(OffsetTransfer.GroupsAtOnce))
         {
-            var there = await context.Source.Admin.DescribeConfigsAsync(some, cancellation: cancellation).ConfigureAwait(false);
-            var ours = await context.Own.Admin.DescribeConfigsAsync(there.Succeeded.Intersect(own), cancellation: cancellation).ConfigureAwait(false);
-            ours.ThrowIfFailed();
-            errors.AddRange(there.Errors.Values);
-            Collect(there, source);
-            Collect(ours, here);
+            var sourceConfigs = await context.Source.Admin.DescribeConfigsAsync(chunk, cancellation: cancellation).ConfigureAwait(false);
+            var localConfigs = await context.Own.Admin.DescribeConfigsAsync(sourceConfigs.Succeeded.Intersect(own), cancellation: cancellation).ConfigureAwait(false);
+            localConfigs.ThrowIfFailed();
+            errors.AddRange(sourceConfigs.Errors.Values);
+            Collect(sourceConfigs, source);
+            Collect(localConfigs, here);
         }
 
         var ledger = new Ledger<(string Group, string Name)>(context, "group", key => [key.Group, key.Name], source, here, errors.Count == 0);

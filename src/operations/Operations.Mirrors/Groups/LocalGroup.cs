@@ -22,20 +22,25 @@ internal sealed record LocalGroup(string Id, bool IsShare, MirroredGroup Stored,
 
         var existing = stored.Where(group => group.Value.Type == OffsetTransfer.ShareType).Select(group => group.Key);
         var starts = Keep(await own.ListShareOffsetsAsync(existing, cancellation), errors);
-        return
-        [
-            .. stored.Where(group => !errors.ContainsKey(group.Key)).Select(group => new LocalGroup(
-                group.Key,
-                IsShare: true,
-                group.Value,
-                (starts.GetValueOrDefault(group.Key) ?? new Dictionary<TopicPartition, CommittedOffset>()).ToDictionary(
-                    start => start.Key, start => WithNote(start.Value.Offset, group.Value, start.Key)))),
-        ];
+        return [.. stored.Where(group => !errors.ContainsKey(group.Key)).Select(group => CreateShareGroup(group.Key, group.Value))];
 
-        static MirroredOffset WithNote(long start, MirroredGroup group, TopicPartition partition) =>
-            group.Offsets.TryGetValue(partition, out var note)
-                ? new(start, "", note.SourceOffset, IsCopied: note.IsCopied && note.Offset == start, note.IsRead)
-                : new(start, "", SourceOffset: -1, IsCopied: false);
+        LocalGroup CreateShareGroup(string id, MirroredGroup group)
+        {
+            var groupStarts = starts.GetValueOrDefault(id) ?? new Dictionary<TopicPartition, CommittedOffset>();
+            var offsets = groupStarts.ToDictionary(
+                start => start.Key, start => ToMirroredOffset(start.Value.Offset, group, start.Key));
+            return new LocalGroup(id, IsShare: true, group, offsets);
+        }
+
+        static MirroredOffset ToMirroredOffset(long start, MirroredGroup group, TopicPartition partition)
+        {
+            if (!group.Offsets.TryGetValue(partition, out var note))
+            {
+                return new(start, "", SourceOffset: -1, IsCopied: false);
+            }
+
+            return new(start, "", note.SourceOffset, IsCopied: note.IsCopied && note.Offset == start, note.IsRead);
+        }
     }
 
     /// <summary>The values of a call about groups. Its errors go to <paramref name="errors"/>.</summary>

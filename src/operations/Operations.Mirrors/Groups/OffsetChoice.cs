@@ -29,16 +29,29 @@ internal static class OffsetChoice
     /// <param name="next">What the mirror would store for the source's offset.</param>
     public static OffsetDecision Choose(MirroredOffset? here, CommittedOffset source, CommittedOffset next, long limit)
     {
-        return here switch
+        if (here is null)
         {
-            null => OffsetDecision.Take,
-            _ when here.SourceOffset == source.Offset =>
-                here.IsCopied && (here.Offset != next.Offset || here.Metadata != next.Metadata) ? OffsetDecision.Take : OffsetDecision.Keep,
-            _ when !HasMovedHere(here, limit) => OffsetDecision.Take,
+            return OffsetDecision.Take;
+        }
+
+        if (here.SourceOffset == source.Offset)
+        {
+            var differs = here.Offset != next.Offset || here.Metadata != next.Metadata;
+            return here.IsCopied && differs ? OffsetDecision.Take : OffsetDecision.Keep;
+        }
+
+        if (!HasMovedHere(here, limit))
+        {
+            return OffsetDecision.Take;
+        }
+
+        if (here is { SourceOffset: >= 0, IsRead: false } && Math.Min(source.Offset, limit) >= here.Offset)
+        {
             // The group has left this cluster again, and has got at least as far on the source.
-            { SourceOffset: >= 0, IsRead: false } when Math.Min(source.Offset, limit) >= here.Offset => OffsetDecision.Take,
-            _ => OffsetDecision.Note,
-        };
+            return OffsetDecision.Take;
+        }
+
+        return OffsetDecision.Note;
     }
 
     /// <summary>The offset to commit on the source during failback; null for none.</summary>
@@ -47,7 +60,13 @@ internal static class OffsetChoice
     public static long? ToReturn(MirroredOffset here, long? source, long limit)
     {
         var offset = Math.Min(here.Offset, limit);
-        var mayReplace = source is null || source < offset || (source == here.SourceOffset && source <= limit);
-        return HasMovedHere(here, long.MaxValue) && offset != source && mayReplace ? offset : null;
+        if (!HasMovedHere(here, long.MaxValue) || offset == source)
+        {
+            return null;
+        }
+
+        var isSourceBehind = source is null || source < offset;
+        var isSourceUnchanged = source == here.SourceOffset && source <= limit;
+        return isSourceBehind || isSourceUnchanged ? offset : null;
     }
 }

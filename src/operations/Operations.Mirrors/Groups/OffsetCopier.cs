@@ -34,14 +34,14 @@ internal sealed class OffsetCopier : IMirrorCopier
         var readOnBothSides = new HashSet<(string Group, string Topic)>();
         var pending = new List<MirrorNote>();
         var listed = await context.Source.Admin.ListGroupsAsync(cancellation: cancellation).ConfigureAwait(false);
-        foreach (var (some, areShare) in Choose(context, listed))
+        foreach (var (chunk, areShare) in Choose(context, listed))
         {
-            var here = await transfer.ReadHereAsync(some.Select(group => group.Id), areShare, cancellation).ConfigureAwait(false);
-            var source = await transfer.ReadSourceAsync(here.Select(group => group.Id), areShare, cancellation).ConfigureAwait(false);
-            var held = await _positions.HoldAsync(context, here, source, outputs: null, onlyLost: false, cancellation);
-            await transfer.WriteAsync(here, source, held, cancellation).ConfigureAwait(false);
-            pending.AddRange(here.Where(group => held.ContainsKey(group.Id) && IsHeld(group, source[group.Id])).Select(PendingNote));
-            readOnBothSides.UnionWith(await FindReadOnBothSidesAsync(context, some, here, cancellation).ConfigureAwait(false));
+            var localGroups = await transfer.ReadHereAsync(chunk.Select(group => group.Id), areShare, cancellation).ConfigureAwait(false);
+            var source = await transfer.ReadSourceAsync(localGroups.Select(group => group.Id), areShare, cancellation).ConfigureAwait(false);
+            var heldBack = await _positions.HoldAsync(context, localGroups, source, outputs: null, onlyLost: false, cancellation);
+            await transfer.WriteAsync(localGroups, source, heldBack, cancellation).ConfigureAwait(false);
+            pending.AddRange(localGroups.Where(group => heldBack.ContainsKey(group.Id) && IsHeld(group, source[group.Id])).Select(PendingNote));
+            readOnBothSides.UnionWith(await FindReadOnBothSidesAsync(context, chunk, localGroups, cancellation).ConfigureAwait(false));
         }
 
         _positions.Retain(listed.Select(group => group.Id));
@@ -71,11 +71,11 @@ internal sealed class OffsetCopier : IMirrorCopier
     {
         // This comes first, because it needs no source.
         var transfer = await OffsetCut.RunAsync(context, topics, topics[0].IsForced ? _positions : null, cancellation);
-        foreach (var (some, areShare) in await ListAsync(context, context.Source, cancellation))
+        foreach (var (chunk, areShare) in await ListAsync(context, context.Source, cancellation))
         {
-            await transfer.RepeatAsync(some.Select(group => group.Id), areShare, here => CopyFinalAsync(here, areShare), cancellation);
+            await transfer.RepeatAsync(chunk.Select(group => group.Id), areShare, here => CopyFinalAsync(here, areShare), cancellation);
             await transfer.RepeatAsync(
-                some.Select(group => group.Id), areShare, here => OffsetCut.ApplyAsync(context, transfer, here, cancellation), cancellation);
+                chunk.Select(group => group.Id), areShare, here => OffsetCut.ApplyAsync(context, transfer, here, cancellation), cancellation);
         }
 
         transfer.ThrowIfFailed();
@@ -84,39 +84,23 @@ internal sealed class OffsetCopier : IMirrorCopier
         {
             var source = await transfer.ReadSourceAsync(here.Select(group => group.Id), areShare, cancellation).ConfigureAwait(false);
             var ids = await transfer.SourceIdsAsync(cancellation).ConfigureAwait(false);
-            await Task.WhenAll(source.Where(group => !areShare && group.Value.Count > 0).Select(async group =>
-            {
-                var open = PartitionsOf(topics.Where(topic => ids.ContainsKey(topic.Name))).ToHashSet();
-                // Each partition has to be stable once: those of a busy group never are all at the same moment.
-                while (true)
-                {
-                    var found = await context.Source.Admin.ListStableOffsetsAsync(group.Key, open, ids, cancellation).ConfigureAwait(false);
-                    foreach (var (partition, offset) in found.Where(pair => pair.Value is { Offset: >= 0 }))
-                    {
-                        group.Value[partition] = offset!.Value;
-                    }
-
-                    open = [.. found.Where(pair => pair.Value is null).Select(pair => pair.Key)];
-                    if (open.Count == 0)
-                    {
-                        return;
-                    }
-
-                    await Task.Delay(OffsetTransfer.RetryBackoff, context.Time, cancellation).ConfigureAwait(false);
-                }
-            })).ConfigureAwait(false);
+            var partitions = PartitionsOf(topics.Where(topic => ids.ContainsKey(topic.Name)));
+            var stableReads = source
+                .Where(group => !areShare && group.Value.Count > 0)
+                .Select(group => ReadStableOffsetsAsync(context, group.Key, group.Value, partitions, ids, cancellation));
+            await Task.WhenAll(stableReads).ConfigureAwait(false);
 
             // In a planned cutover the source lives, so results in other topics will arrive. No later round may come to release the offsets
             // of the groups that move with it. All other groups stay at the source, which may be lost before their results arrive.
             var planned = topics.Where(topic => !topic.IsForced).Select(topic => topic.Name).ToHashSet();
-            var again = new List<string>();
+            var groupsToRetry = new List<string>();
             foreach (var part in here.GroupBy(group => source.GetValueOrDefault(group.Id)?.Keys.Any(read => planned.Contains(read.Topic)) == true))
             {
-                var held = await _positions.HoldAsync(context, part, source, outputs: null, onlyLost: part.Key, cancellation);
-                again.AddRange(await transfer.WriteAsync(part, source, held, cancellation).ConfigureAwait(false));
+                var heldBack = await _positions.HoldAsync(context, part, source, outputs: null, onlyLost: part.Key, cancellation);
+                groupsToRetry.AddRange(await transfer.WriteAsync(part, source, heldBack, cancellation).ConfigureAwait(false));
             }
 
-            return again;
+            return groupsToRetry;
         }
     }
 
@@ -129,6 +113,35 @@ internal sealed class OffsetCopier : IMirrorCopier
     internal static bool Copies(MirrorSettings settings, string group) => settings.TakesGroup(group)
         && !(settings.SqlServiceId is { } service && group.StartsWith($"{GroupOutputs.SqlPrefix}{service}query_", StringComparison.Ordinal));
 
+    /// <summary>Updates <paramref name="offsets"/> from the source, waiting for open transactions to end.</summary>
+    private static async Task ReadStableOffsetsAsync(
+        MirrorContext context,
+        string group,
+        Dictionary<TopicPartition, CommittedOffset> offsets,
+        IEnumerable<TopicPartition> partitions,
+        IReadOnlyDictionary<string, Guid> topicIds,
+        CancellationToken cancellation)
+    {
+        // Each partition has to be stable once: those of a busy group never are all at the same moment.
+        var unstable = partitions.ToHashSet();
+        while (true)
+        {
+            var found = await context.Source.Admin.ListStableOffsetsAsync(group, unstable, topicIds, cancellation).ConfigureAwait(false);
+            foreach (var (partition, offset) in found.Where(pair => pair.Value is { Offset: >= 0 }))
+            {
+                offsets[partition] = offset!.Value;
+            }
+
+            unstable = [.. found.Where(pair => pair.Value is null).Select(pair => pair.Key)];
+            if (unstable.Count == 0)
+            {
+                return;
+            }
+
+            await Task.Delay(OffsetTransfer.RetryBackoff, context.Time, cancellation).ConfigureAwait(false);
+        }
+    }
+
     /// <summary>Whether the mirror still sets an offset of a group, and that offset is not the source's.</summary>
     private static bool IsHeld(LocalGroup group, Dictionary<TopicPartition, CommittedOffset> source) => source.Any(
         there => !group.Offsets.TryGetValue(there.Key, out var here) || (here.IsCopied && here.Offset != there.Value.Offset));
@@ -136,15 +149,29 @@ internal sealed class OffsetCopier : IMirrorCopier
     private MirrorNote PendingNote(LocalGroup group)
     {
         var (text, isLost) = _positions.Describe(group.Id)!.Value;
-        return new(OffsetTransfer.SubjectOf(group.Id), isLost ? $"{text} If it writes none of them, add it to groups.readers." : text, isLost);
+        if (isLost)
+        {
+            text += " If it writes none of them, add it to groups.readers.";
+        }
+
+        return new(OffsetTransfer.SubjectOf(group.Id), text, isLost);
     }
 
-    /// <summary>A mistyped pattern would else show only when a consumer has moved, and has lost its place.</summary>
-    private static MirrorNote[] LeftOut(MirrorContext context, IEnumerable<GroupListing> listed) =>
-        listed.Select(group => group.Id).Where(id => id.Length > 0 && !context.Settings.TakesGroup(id)).Order(StringComparer.Ordinal).ToList()
-            is { Count: > 0 } others
-            ? [new("other groups", $"They do not match, so their offsets are not copied: {Diagnostics.Checks.Names(others)}.")]
-            : [];
+    /// <summary>Without this note, a mistyped pattern shows only when a consumer has moved and finds no offsets.</summary>
+    private static MirrorNote[] LeftOut(MirrorContext context, IEnumerable<GroupListing> listed)
+    {
+        var unmatched = listed
+            .Select(group => group.Id)
+            .Where(id => id.Length > 0 && !context.Settings.TakesGroup(id))
+            .Order(StringComparer.Ordinal)
+            .ToList();
+        if (unmatched.Count == 0)
+        {
+            return [];
+        }
+
+        return [new("other groups", $"They do not match, so their offsets are not copied: {Diagnostics.Checks.Names(unmatched)}.")];
+    }
 
     private static IEnumerable<(GroupListing[] Groups, bool AreShare)> Choose(MirrorContext context, IEnumerable<GroupListing> listed) =>
         OffsetTransfer.Portions(listed.Where(group => Copies(context.Settings, group.Id)));

@@ -19,13 +19,17 @@ internal static class OffsetCut
     {
         var transfer = OffsetTransfer.OfAllTopics(context, sealedTopics);
         var listed = await context.Own.Admin.ListGroupsAsync(cancellation: cancellation);
-        foreach (var (some, areShare) in OffsetTransfer.Portions(listed))
+        foreach (var (chunk, areShare) in OffsetTransfer.Portions(listed))
         {
             await transfer.RepeatAsync(
-                some.Select(group => group.Id), areShare, here => ApplyAsync(context, transfer, here, cancellation), cancellation);
+                chunk.Select(group => group.Id), areShare, here => ApplyAsync(context, transfer, here, cancellation), cancellation);
         }
 
-        await (positions?.WriteReleasedAsync(context, transfer, cancellation) ?? Task.CompletedTask);
+        if (positions is not null)
+        {
+            await positions.WriteReleasedAsync(context, transfer, cancellation);
+        }
+
         return transfer;
     }
 
@@ -33,7 +37,7 @@ internal static class OffsetCut
     public static async Task<List<string>> ApplyAsync(
         MirrorContext context, OffsetTransfer transfer, IEnumerable<LocalGroup> groups, CancellationToken cancellation)
     {
-        var again = new List<string>();
+        var groupsToRetry = new List<string>();
         foreach (var group in groups)
         {
             var offsets = group.Offsets.Where(offset => IsBeyondEnd(transfer, offset.Key, offset.Value)).ToDictionary(
@@ -47,11 +51,11 @@ internal static class OffsetCut
             // A share group with members takes new start offsets only in the topics of a forced cutover.
             foreach (var part in offsets.GroupBy(offset => transfer.Ends.ContainsKey(offset.Key)))
             {
-                again.AddRange(await transfer.CorrectAsync(group, part.ToDictionary(), cancellation));
+                groupsToRetry.AddRange(await transfer.CorrectAsync(group, part.ToDictionary(), cancellation));
             }
         }
 
-        return [.. again.Distinct()];
+        return [.. groupsToRetry.Distinct()];
     }
 
     /// <summary>
@@ -67,16 +71,35 @@ internal static class OffsetCut
             return [];
         }
 
-        var first = isForced && offsets.TrueForAll(offset => !OffsetChoice.HasMovedHere(offset, long.MaxValue)) ? 0
-            : int.TryParse(topic.Marks.GetValueOrDefault(FirstPartitionCount), out var count) ? count
-            : topic.SwitchOffsets.Count > 0 ? topic.SwitchOffsets.Count
-            : topic.PartitionCount;
+        var mayHaveLostCommits = isForced && offsets.TrueForAll(offset => !OffsetChoice.HasMovedHere(offset, long.MaxValue));
+        var first = mayHaveLostCommits ? 0 : GetInitialPartitionCount(topic);
         return Enumerable.Range(first, Math.Max(0, topic.PartitionCount - first)).Select(index => new TopicPartition(topic.Name, index))
             .Where(partition => !group.Offsets.ContainsKey(partition));
     }
 
+    private static int GetInitialPartitionCount(MirrorTopic topic)
+    {
+        if (int.TryParse(topic.Marks.GetValueOrDefault(FirstPartitionCount), out var count))
+        {
+            return count;
+        }
+
+        return topic.SwitchOffsets.Count > 0 ? topic.SwitchOffsets.Count : topic.PartitionCount;
+    }
+
     /// <summary>After the cutover, an offset beyond its end is wrong only if the mirror wrote it, and no records have flowed back.</summary>
-    private static bool IsBeyondEnd(OffsetTransfer transfer, TopicPartition partition, MirroredOffset offset) =>
-        offset.Offset > transfer.LimitOf(partition)
-        && (transfer.Ends.ContainsKey(partition) || (offset.IsCopied && !transfer.BoundsOf(partition, start: 0).HasFlowedBack));
+    private static bool IsBeyondEnd(OffsetTransfer transfer, TopicPartition partition, MirroredOffset offset)
+    {
+        if (transfer.LimitOf(partition) is not { } limit || offset.Offset <= limit)
+        {
+            return false;
+        }
+
+        if (transfer.Ends.ContainsKey(partition))
+        {
+            return true;
+        }
+
+        return offset.IsCopied && !transfer.BoundsOf(partition, start: 0).HasFlowedBack;
+    }
 }

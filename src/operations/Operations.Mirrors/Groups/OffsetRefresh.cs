@@ -45,15 +45,20 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
         }
         catch (Exception e)
         {
-            // Whoever forces a cutover has given up the source, and asking again cannot change a rejection.
-            if (!topics.TrueForAll(topic => topic is { State: MirrorState.Switched, IsForced: true })
-                && e is not ClientException { Code: ErrorCode.GroupAuthorizationFailed or ErrorCode.TopicAuthorizationFailed }
-                && Failed((context.Name, group), began) < context.Settings.GroupsWait)
+            // A forced cutover gives up the source, and a retry cannot change an authorization failure.
+            var isSourceAbandoned = topics.TrueForAll(topic => topic is { State: MirrorState.Switched, IsForced: true });
+            var isDenied = e is ClientException { Code: ErrorCode.GroupAuthorizationFailed or ErrorCode.TopicAuthorizationFailed };
+            if (!isSourceAbandoned && !isDenied)
             {
-                return false;
+                var failingFor = Failed((context.Name, group), began);
+                if (failingFor < context.Settings.GroupsWait)
+                {
+                    return false;
+                }
             }
 
-            GaveUp(log, group, context.Name, e is OperationCanceledException ? "No response came in time." : context.Settings.Hide(e.Message));
+            var reason = e is OperationCanceledException ? "No response came in time." : context.Settings.Hide(e.Message);
+            GaveUp(log, group, context.Name, reason);
             return true;
         }
     }
@@ -69,14 +74,17 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
 
         var transfer = new OffsetTransfer(context, topics);
         await transfer.RepeatAsync([id], isShare, groups => OffsetCut.ApplyAsync(context, transfer, groups, cancellation), cancellation);
-        var here = await transfer.ReadHereAsync([id], isShare, cancellation).ConfigureAwait(false);
+        var localGroups = await transfer.ReadHereAsync([id], isShare, cancellation).ConfigureAwait(false);
         transfer.ThrowIfFailed();
         var switched = topics.Where(topic => topic.State == MirrorState.Switched).Select(topic => topic.Name).ToHashSet();
-        // A group that has arrived here no longer depends on the source.
-        var wanted = partitions.Where(partition => transfer.LimitOf(partition) is { } limit
-            && !(here[0].Offsets.TryGetValue(partition, out var offset)
-                && (switched.Contains(partition.Topic) ? !offset.IsCopied : OffsetChoice.HasMovedHere(offset, limit)))).ToList();
-        if (wanted.Count == 0 || here[0].IsOfOtherKind || (isShare && here[0].Stored.HasMembers))
+        var wanted = partitions.Where(DependsOnSource).ToList();
+        if (wanted.Count == 0)
+        {
+            return true;
+        }
+
+        var isActiveShareGroup = isShare && localGroups[0].Stored.HasMembers;
+        if (localGroups[0].IsOfOtherKind || isActiveShareGroup)
         {
             return true;
         }
@@ -85,17 +93,38 @@ public sealed partial class OffsetRefresh(TimeProvider time, ILogger log)
             ? (await ReadSharesAsync().ConfigureAwait(false), true)
             : await ReadStableAsync().ConfigureAwait(false);
         // While the source responds, results that are on their way will arrive.
-        var held = await new GroupPositions().HoldAsync(context, here, source, outputs: null, onlyLost: true, cancellation);
-        var again = await transfer.WriteAsync(here, source, held, cancellation).ConfigureAwait(false);
+        var heldBack = await new GroupPositions().HoldAsync(context, localGroups, source, outputs: null, onlyLost: true, cancellation);
+        var groupsToRetry = await transfer.WriteAsync(localGroups, source, heldBack, cancellation).ConfigureAwait(false);
         transfer.ThrowIfFailed();
         var returning = topics.Where(topic => topic.FlowsBack()).Select(topic => topic.Name).ToHashSet();
-        if ((source.GetValueOrDefault(id) ?? []).Any(there => returning.Contains(there.Key.Topic) && there.Value.Offset > transfer.LimitOf(there.Key)
-            && there.Value.Offset != here[0].Offsets.GetValueOrDefault(there.Key)?.Offset))
+        if (source.TryGetValue(id, out var sourceOffsets)
+            && sourceOffsets.Any(pair => IsBeyondVerifiedRecords(pair.Key, pair.Value.Offset)))
         {
             throw new ClientException(ErrorCode.OffsetNotAvailable, "The group has read records there that are not known to be this cluster's.");
         }
 
-        return isStable && again.Count == 0;
+        return isStable && groupsToRetry.Count == 0;
+
+        bool DependsOnSource(TopicPartition partition)
+        {
+            if (transfer.LimitOf(partition) is not { } limit)
+            {
+                return false;
+            }
+
+            if (!localGroups[0].Offsets.TryGetValue(partition, out var offset))
+            {
+                return true;
+            }
+
+            // A group that has moved to this cluster no longer depends on the source.
+            return switched.Contains(partition.Topic) ? offset.IsCopied : !OffsetChoice.HasMovedHere(offset, limit);
+        }
+
+        bool IsBeyondVerifiedRecords(TopicPartition partition, long sourceOffset) =>
+            returning.Contains(partition.Topic)
+            && sourceOffset > transfer.LimitOf(partition)
+            && sourceOffset != localGroups[0].Offsets.GetValueOrDefault(partition)?.Offset;
 
         async Task<Dictionary<string, Dictionary<TopicPartition, CommittedOffset>>> ReadSharesAsync()
         {

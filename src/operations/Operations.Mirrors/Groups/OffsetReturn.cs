@@ -24,21 +24,21 @@ internal static class OffsetReturn
         var portions = (await OffsetCopier.ListAsync(context, context.Own, cancellation).ConfigureAwait(false)).ToList();
         positions?.Retain(portions.SelectMany(portion => portion.Groups).Select(group => group.Id));
         var pending = new List<MirrorNote>();
-        foreach (var (some, areShare) in portions)
+        foreach (var (chunk, areShare) in portions)
         {
-            var here = (await transfer.ReadHereAsync(some.Select(group => group.Id), areShare, cancellation).ConfigureAwait(false))
-                .FindAll(group => MovedOf(group).Any());
-            var held = positions is null ? [] : await positions.HoldAsync(context, here, cancellation).ConfigureAwait(false);
-            pending.AddRange(held.Keys.Select(group => new MirrorNote(OffsetTransfer.SubjectOf(group), positions!.Describe(group))));
-            var there = await transfer.ReadSourceAsync(here.Select(group => group.Id), areShare, cancellation).ConfigureAwait(false);
+            var localGroups = (await transfer.ReadHereAsync(chunk.Select(group => group.Id), areShare, cancellation).ConfigureAwait(false))
+                .FindAll(group => FindMovedPartitions(group).Any());
+            var heldBack = positions is null ? [] : await positions.HoldAsync(context, localGroups, cancellation).ConfigureAwait(false);
+            pending.AddRange(heldBack.Keys.Select(group => new MirrorNote(OffsetTransfer.SubjectOf(group), positions!.Describe(group))));
+            var sourceGroups = await transfer.ReadSourceAsync(localGroups.Select(group => group.Id), areShare, cancellation).ConfigureAwait(false);
             var ends = await source.ListOffsetsAsync(
-                here.SelectMany(MovedOf).Distinct().ToDictionary(partition => partition, _ => OffsetSpec.Latest), cancellation: cancellation)
+                localGroups.SelectMany(FindMovedPartitions).Distinct().ToDictionary(partition => partition, _ => OffsetSpec.Latest), cancellation: cancellation)
                 .ConfigureAwait(false);
-            foreach (var group in here.Where(group => !transfer.Errors.ContainsKey(group.Id)))
+            foreach (var group in localGroups.Where(group => !transfer.Errors.ContainsKey(group.Id)))
             {
                 var offsets = new Dictionary<TopicPartition, CommittedOffset>();
-                var released = held.GetValueOrDefault(group.Id);
-                foreach (var partition in MovedOf(group).Where(partition => released?.ContainsKey(partition) != false))
+                var released = heldBack.GetValueOrDefault(group.Id);
+                foreach (var partition in FindMovedPartitions(group).Where(partition => released?.ContainsKey(partition) != false))
                 {
                     var safe = group.Offsets[partition];
                     if (released?[partition] is { } earlier && earlier.Offset < safe.Offset)
@@ -46,30 +46,31 @@ internal static class OffsetReturn
                         safe = safe with { Offset = earlier.Offset, Metadata = earlier.Metadata };
                     }
 
-                    long? committed = there.TryGetValue(group.Id, out var all) && all.TryGetValue(partition, out var committedOffset)
-                        ? committedOffset.Offset
-                        : null;
-                    if (ends.Errors.TryGetValue(partition, out var unknown))
+                    long? committed = null;
+                    if (sourceGroups.TryGetValue(group.Id, out var sourceOffsets)
+                        && sourceOffsets.TryGetValue(partition, out var committedOffset))
                     {
-                        transfer.Errors[group.Id] = unknown;
+                        committed = committedOffset.Offset;
                     }
-                    else if (OffsetChoice.ToReturn(safe, committed, LimitOf(partition)) is { } offset)
+
+                    if (ends.Errors.TryGetValue(partition, out var error))
+                    {
+                        transfer.Errors[group.Id] = error;
+                    }
+                    else if (OffsetChoice.ToReturn(safe, committed, GetMaxOffset(partition)) is { } offset)
                     {
                         offsets[partition] = new CommittedOffset(offset, safe.Metadata);
                     }
                 }
 
-                var written = await (areShare
-                    ? source.AlterShareOffsetsAsync(group.Id, offsets.ToDictionary(offset => offset.Key, offset => offset.Value.Offset), cancellation)
-                    : source.AlterGroupOffsetsAsync(group.Id, offsets, cancellation)).ConfigureAwait(false);
-                if (written.Errors.Values.FirstOrDefault() is { } rejection)
+                if (await CommitAsync(source, group.Id, areShare, offsets, cancellation).ConfigureAwait(false) is { } rejection)
                 {
                     transfer.Errors[group.Id] = rejection;
                 }
             }
 
             // A consumer would find an offset beyond the source's end out of range, and start elsewhere.
-            long LimitOf(TopicPartition partition) => Math.Min(ends[partition].Offset!.Value, transfer.LimitOf(partition) ?? 0);
+            long GetMaxOffset(TopicPartition partition) => Math.Min(ends[partition].Offset!.Value, transfer.LimitOf(partition) ?? 0);
         }
 
         return
@@ -79,8 +80,23 @@ internal static class OffsetReturn
             .. pending,
         ];
 
-        IEnumerable<TopicPartition> MovedOf(LocalGroup group) =>
+        IEnumerable<TopicPartition> FindMovedPartitions(LocalGroup group) =>
             group.Offsets.Where(offset => ids.ContainsKey(offset.Key.Topic) && OffsetChoice.HasMovedHere(offset.Value, long.MaxValue))
                 .Select(offset => offset.Key);
+    }
+
+    /// <returns>The first error; null if the source has accepted all offsets.</returns>
+    private static async Task<ClientException?> CommitAsync(
+        AdminClient source, string group, bool isShare, Dictionary<TopicPartition, CommittedOffset> offsets, CancellationToken cancellation)
+    {
+        if (isShare)
+        {
+            var starts = offsets.ToDictionary(offset => offset.Key, offset => offset.Value.Offset);
+            var shareResults = await source.AlterShareOffsetsAsync(group, starts, cancellation).ConfigureAwait(false);
+            return shareResults.Errors.Values.FirstOrDefault();
+        }
+
+        var results = await source.AlterGroupOffsetsAsync(group, offsets, cancellation).ConfigureAwait(false);
+        return results.Errors.Values.FirstOrDefault();
     }
 }

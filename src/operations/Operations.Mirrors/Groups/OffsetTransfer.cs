@@ -53,7 +53,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
     public static IEnumerable<(GroupListing[] Groups, bool AreShare)> Portions(IEnumerable<GroupListing> listed) =>
         listed.Where(group => group.Id.Length > 0).GroupBy(group => group.Type.Equals(ShareType, StringComparison.OrdinalIgnoreCase))
             // Start offsets are set without a comparison, so little time may pass between reading and writing them.
-            .SelectMany(kind => kind.Chunk(kind.Key ? 1 : GroupsAtOnce).Select(some => (some, kind.Key)));
+            .SelectMany(kind => kind.Chunk(kind.Key ? 1 : GroupsAtOnce).Select(chunk => (chunk, kind.Key)));
 
     /// <summary>The topics of this pass in which a group has offsets.</summary>
     public IEnumerable<MirrorTopic> TopicsOf(LocalGroup group) =>
@@ -69,15 +69,27 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
 
         if (!_commonEnds.TryGetValue(topic.Name, out var ends))
         {
-            ends = _commonEnds[topic.Name] = context.CommonEnds(topic);
+            ends = context.CommonEnds(topic);
+            _commonEnds[topic.Name] = ends;
         }
 
-        return Ends.TryGetValue(partition, out var end) ? end
-            : ends is null ? long.MaxValue
-            : partition.Partition < ends.Count ? ends[partition.Partition]
-            : topic.State == MirrorState.Switched ? null
-            // Failback adds the partition to the source, and reads the offsets there.
-            : 0;
+        if (Ends.TryGetValue(partition, out var end))
+        {
+            return end;
+        }
+
+        if (ends is null)
+        {
+            return long.MaxValue;
+        }
+
+        if (partition.Partition < ends.Count)
+        {
+            return ends[partition.Partition];
+        }
+
+        // Failback adds the partition to the source, and reads the offsets there.
+        return topic.State == MirrorState.Switched ? null : 0;
     }
 
     public PartitionBounds BoundsOf(TopicPartition partition, long start) =>
@@ -87,11 +99,11 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
     public async Task RepeatAsync(
         IEnumerable<string> groups, bool areShare, Func<List<LocalGroup>, Task<List<string>>> pass, CancellationToken cancellation)
     {
-        var open = await pass(await ReadHereAsync(groups, areShare, cancellation));
-        while (open.Count > 0)
+        var groupsToRetry = await pass(await ReadHereAsync(groups, areShare, cancellation));
+        while (groupsToRetry.Count > 0)
         {
             await Task.Delay(RetryBackoff, context.Time, cancellation);
-            open = await pass(await ReadHereAsync(open, areShare, cancellation));
+            groupsToRetry = await pass(await ReadHereAsync(groupsToRetry, areShare, cancellation));
         }
     }
 
@@ -111,11 +123,15 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
                 await context.CheckSourceAsync(cancellation).ConfigureAwait(false);
             }
 
-            _sourceIds = described.Values.Where(pair => _topics[pair.Key].SourceTopicId is var id && (id == Guid.Empty || id == pair.Value.Id))
+            _sourceIds = described.Values
+                .Where(pair => MatchesSourceId(_topics[pair.Key], pair.Value.Id))
                 .ToDictionary(pair => pair.Key, pair => pair.Value.Id);
         }
 
         return _sourceIds;
+
+        static bool MatchesSourceId(MirrorTopic topic, Guid id) =>
+            topic.SourceTopicId == Guid.Empty || topic.SourceTopicId == id;
     }
 
     public Task<List<LocalGroup>> ReadHereAsync(IEnumerable<string> groups, bool areShare, CancellationToken cancellation) =>
@@ -126,9 +142,10 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         IEnumerable<string> groups, bool areShare, CancellationToken cancellation)
     {
         var source = context.Source.Admin;
-        var found = Keep(await (areShare
+        var listing = areShare
             ? source.ListShareOffsetsAsync(groups, cancellation)
-            : source.ListGroupOffsetsAsync(groups, cancellation: cancellation)).ConfigureAwait(false));
+            : source.ListGroupOffsetsAsync(groups, cancellation: cancellation);
+        var found = Keep(await listing.ConfigureAwait(false));
         var ids = await SourceIdsAsync(cancellation).ConfigureAwait(false);
         return found.ToDictionary(
             group => group.Key, group => group.Value.Where(pair => ids.ContainsKey(pair.Key.Topic) && LimitOf(pair.Key) is not null).ToDictionary());
@@ -152,9 +169,9 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
             {
                 Warn(group.Id, $"Its offsets are not copied: this cluster has a {group.Stored.Type} group with this id. Delete that group.");
             }
-            else if (await ChangesOfAsync(group, source[group.Id], held.GetValueOrDefault(group.Id), starts, cancellation) is { Count: > 0 } some)
+            else if (await ChangesOfAsync(group, source[group.Id], held.GetValueOrDefault(group.Id), starts, cancellation) is { Count: > 0 } groupChanges)
             {
-                changes[group.Id] = some;
+                changes[group.Id] = groupChanges;
             }
         }
 
@@ -165,15 +182,31 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
     /// <inheritdoc cref="WriteAsync" path="/returns"/>
     public async Task<List<string>> CorrectAsync(LocalGroup group, Dictionary<TopicPartition, long> offsets, CancellationToken cancellation)
     {
-        if (offsets.Count == 0 || (group.IsShare && !await TryMoveSharesAsync(group, offsets, cancellation)))
+        if (offsets.Count == 0)
         {
             return [];
         }
 
-        var changes = offsets.Select(offset => group.Offsets.TryGetValue(offset.Key, out var former)
-            ? Change(group, offset.Key, new(offset.Value, former.Metadata), former.SourceOffset) with { IsCopied = former.IsCopied }
-            : Change(group, offset.Key, new(offset.Value), sourceOffset: -1));
-        return await ApplyAsync(new() { [group.Id] = [.. changes] }, group.IsShare, cancellation);
+        if (group.IsShare && !await TryMoveSharesAsync(group, offsets, cancellation))
+        {
+            return [];
+        }
+
+        var changes = new List<MirroredOffsetChange>();
+        foreach (var (partition, offset) in offsets)
+        {
+            if (group.Offsets.TryGetValue(partition, out var former))
+            {
+                var change = Change(group, partition, new(offset, former.Metadata), former.SourceOffset);
+                changes.Add(change with { IsCopied = former.IsCopied });
+            }
+            else
+            {
+                changes.Add(Change(group, partition, new(offset), sourceOffset: -1));
+            }
+        }
+
+        return await ApplyAsync(new() { [group.Id] = changes }, group.IsShare, cancellation);
     }
 
     public void ThrowIfFailed()
@@ -199,7 +232,7 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
         IReadOnlyDictionary<TopicPartition, long> starts, CancellationToken cancellation)
     {
         var changes = new List<MirroredOffsetChange>();
-        var taken = new Dictionary<TopicPartition, long>();
+        var movedOffsets = new Dictionary<TopicPartition, long>();
         foreach (var (partition, there) in source)
         {
             var here = group.Offsets.GetValueOrDefault(partition);
@@ -208,29 +241,43 @@ internal sealed class OffsetTransfer(MirrorContext context, IEnumerable<MirrorTo
             var bounds = BoundsOf(partition, Math.Min(starts.GetValueOrDefault(partition), limit));
             var offset = PositionRule.Choose(there.Offset, safe?.Offset, here?.Offset, bounds);
             var next = new CommittedOffset(offset, safe?.Metadata ?? here?.Metadata ?? "");
-            var result = OffsetChoice.Choose(here, there, next, limit);
-            if (result == OffsetDecision.Keep)
+            var decision = OffsetChoice.Choose(here, there, next, limit);
+            if (decision == OffsetDecision.Keep)
             {
                 continue;
             }
 
             // A share group's record here is always the source's offset: its own is at the share coordinator.
             CommittedOffset? noted = group.IsShare ? new(Math.Min(there.Offset, limit)) : null;
-            changes.Add(Change(group, partition, result == OffsetDecision.Take ? next : noted, there.Offset));
-            if (result == OffsetDecision.Take && next.Offset != here?.Offset)
+            changes.Add(Change(group, partition, decision == OffsetDecision.Take ? next : noted, there.Offset));
+            if (decision == OffsetDecision.Take && next.Offset != here?.Offset)
             {
-                taken[partition] = next.Offset;
+                movedOffsets[partition] = next.Offset;
             }
 
-            // During failback the source's offsets move because the mirror commits them.
-            if (result == OffsetDecision.Note && here!.Offset != there.Offset && (here.SourceOffset >= 0 || there.Offset > here.Offset)
-                && _topics[partition.Topic].State is not (MirrorState.Returning or MirrorState.HandingBack))
+            if (decision == OffsetDecision.Note && IsCommittedOnBothSides(partition, here!, there))
             {
                 OnBothSides.Add((group.Id, partition.Topic));
             }
         }
 
-        return !group.IsShare || taken.Count == 0 || await TryMoveSharesAsync(group, taken, cancellation).ConfigureAwait(false) ? changes : [];
+        var mustMoveShares = group.IsShare && movedOffsets.Count > 0;
+        if (mustMoveShares && !await TryMoveSharesAsync(group, movedOffsets, cancellation).ConfigureAwait(false))
+        {
+            return [];
+        }
+
+        return changes;
+    }
+
+    private bool IsCommittedOnBothSides(TopicPartition partition, MirroredOffset local, CommittedOffset source)
+    {
+        var hasSourceMoved = local.SourceOffset >= 0 || source.Offset > local.Offset;
+
+        // During failback the source's offsets move because the mirror commits them.
+        return local.Offset != source.Offset
+            && hasSourceMoved
+            && _topics[partition.Topic].State is not (MirrorState.Returning or MirrorState.HandingBack);
     }
 
     private async Task<bool> TryMoveSharesAsync(LocalGroup group, Dictionary<TopicPartition, long> starts, CancellationToken cancellation)

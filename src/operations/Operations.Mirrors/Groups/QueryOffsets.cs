@@ -20,15 +20,15 @@ internal sealed class QueryOffsets
         var shared = offsets.Where(offset => transfer.LimitOf(offset.Key) is not null)
             .ToDictionary(offset => offset.Key, offset => new CommittedOffset(offset.Value));
         var source = new Dictionary<string, Dictionary<TopicPartition, CommittedOffset>> { [group] = shared };
-        var here = await ReadHereAsync();
-        if (here.Stored.HasMembers)
+        var localGroup = await ReadLocalGroupAsync();
+        if (localGroup.Stored.HasMembers)
         {
             return (false, null);
         }
 
-        var held = await _positions.HoldAsync(context, [here], source, [output], onlyLost: false, cancellation);
-        var again = await transfer.WriteAsync([here], source, held, cancellation);
-        again.AddRange(await OffsetCut.ApplyAsync(context, transfer, [await ReadHereAsync()], cancellation));
+        var heldBack = await _positions.HoldAsync(context, [localGroup], source, [output], onlyLost: false, cancellation);
+        var groupsToRetry = await transfer.WriteAsync([localGroup], source, heldBack, cancellation);
+        groupsToRetry.AddRange(await OffsetCut.ApplyAsync(context, transfer, [await ReadLocalGroupAsync()], cancellation));
         transfer.ThrowIfFailed();
 
         var pending = _positions.Describe(group);
@@ -36,9 +36,11 @@ internal sealed class QueryOffsets
         var inputs = offsets.Where(offset => following.Contains(offset.Key.Topic)).ToDictionary();
         var ends = await PartitionOffsets.FindAsync(context.Own, inputs.Keys, OffsetSpec.Latest, cancellation);
         var hasInputs = inputs.All(input => ends.TryGetValue(input.Key, out var end) && end >= input.Value);
-        return (again.Count == 0 && hasInputs && pending is not { IsLost: false }, pending?.Text);
+        var waitsForResults = pending is { IsLost: false };
+        var isSet = groupsToRetry.Count == 0 && hasInputs && !waitsForResults;
+        return (isSet, pending?.Text);
 
-        async Task<LocalGroup> ReadHereAsync()
+        async Task<LocalGroup> ReadLocalGroupAsync()
         {
             var found = await transfer.ReadHereAsync([group], areShare: false, cancellation);
             transfer.ThrowIfFailed();

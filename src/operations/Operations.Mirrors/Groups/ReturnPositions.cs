@@ -20,7 +20,7 @@ internal sealed class ReturnPositions
         // A topic whose failback is requested counts also while the source does not take its records.
         var returned = context.Topics.Where(topic => topic.State > MirrorState.Switched)
             .SelectMany(topic => EndsAtSource(context, topic)).ToDictionary();
-        var held = new Dictionary<string, Offsets>();
+        var heldBack = new Dictionary<string, Offsets>();
         List<MissingRecords>? backlog = null;
         foreach (var group in groups)
         {
@@ -31,16 +31,21 @@ internal sealed class ReturnPositions
             }
 
             backlog ??= await ReadBacklogAsync(context.Own, returned, cancellation);
-            var positions = _groups[group.Id] = _groups.GetValueOrDefault(group.Id) ?? new((first, second) => first.ToHashSet().SetEquals(second));
+            if (!_groups.TryGetValue(group.Id, out var positions))
+            {
+                positions = new((first, second) => first.ToHashSet().SetEquals(second));
+                _groups[group.Id] = positions;
+            }
+
             positions.Add(offsets, backlog.Where(mayWrite).ToDictionary(missing => missing.Partition, missing => missing.Required));
             positions.Release(returned);
             if (positions.IsPending)
             {
-                held[group.Id] = positions.Released ?? new Dictionary<TopicPartition, CommittedOffset>();
+                heldBack[group.Id] = positions.Released ?? new Dictionary<TopicPartition, CommittedOffset>();
             }
         }
 
-        return held;
+        return heldBack;
     }
 
     /// <summary>Names the records that a group waits for. It must be held back.</summary>
@@ -64,13 +69,15 @@ internal sealed class ReturnPositions
         var ends = await PartitionOffsets.FindAsync(own, returned.Keys, OffsetSpec.Latest, cancellation);
         var behind = ends.Where(end => end.Value > returned[end.Key].End).Select(end => end.Key).ToList();
         var producers = (await own.Admin.DescribeProducersAsync(behind, cancellation)).Values;
-        return
-        [
-            .. returned.Keys.Except(ends.Keys).Concat(behind).Select(partition => new MissingRecords(
-                partition,
-                ends.TryGetValue(partition, out var end) ? new LogEnds(end, end) : LogEnds.Unknown,
-                IsTransactional: producers.GetValueOrDefault(partition)?.Any(Backlog.IsTransactional) != false,
-                IsLost: false)),
-        ];
+        var backlog = new List<MissingRecords>();
+        var withoutEnd = returned.Keys.Except(ends.Keys);
+        foreach (var partition in withoutEnd.Concat(behind))
+        {
+            var required = ends.TryGetValue(partition, out var end) ? new LogEnds(end, end) : LogEnds.Unknown;
+            var isTransactional = producers.GetValueOrDefault(partition)?.Any(Backlog.IsTransactional) ?? true;
+            backlog.Add(new MissingRecords(partition, required, isTransactional, IsLost: false));
+        }
+
+        return backlog;
     }
 }

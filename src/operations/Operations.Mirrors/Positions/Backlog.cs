@@ -20,10 +20,7 @@ internal static class Backlog
         var mirrored = context.Topics.ToDictionary(topic => topic.Name);
         var source = context.Source.Admin;
         topics ??= [.. (await source.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name).Except(context.RejectedTopics)];
-        var taken = topics.Where(name => mirrored.TryGetValue(name, out var topic)
-            ? !topic.FlowsBack()
-            : context.Settings.TakesTopic(name) && !context.Stored.Deleted.Contains(name));
-        var described = await source.DescribeTopicsAsync(taken, cancellation: cancellation);
+        var described = await source.DescribeTopicsAsync(topics.Where(IsCopiedFromSource), cancellation: cancellation);
         if (described.Errors.Values.Any(error => error.Code is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.TopicAuthorizationFailed)))
         {
             described.ThrowIfFailed();
@@ -35,7 +32,8 @@ internal static class Backlog
             where id == Guid.Empty || id == topic.Id
             from partition in topic.Partitions
             select (Name: new TopicPartition(topic.Name, partition.Partition), HasLeader: partition.Leader is not null)).ToList();
-        var ends = await LatestAsync(source, partitions.Where(partition => partition.HasLeader).Select(led => led.Name), false, cancellation);
+        var withLeader = partitions.Where(partition => partition.HasLeader).Select(partition => partition.Name);
+        var ends = await LatestAsync(source, withLeader, readCommitted: false, cancellation);
         var arrived = await ReadArrivedAsync(context, partitions.Select(partition => partition.Name), cancellation);
         var behind = ends.Where(end => end.Value > arrived.GetValueOrDefault(end.Key).Stable).Select(end => end.Key).ToList();
         var producers = (await source.DescribeProducersAsync(behind, cancellation)).Values;
@@ -43,11 +41,11 @@ internal static class Backlog
 
         // A group's offsets may show before the other markers of their transaction. These are written by now, unless a producer is still open.
         var transactional = behind.Where(partition => producers.GetValueOrDefault(partition)?.Any(IsTransactional) != false).ToHashSet();
-        var marked = await LatestAsync(source, transactional, false, cancellation);
+        var endsAfterMarkers = await LatestAsync(source, transactional, false, cancellation);
         return
         [
             .. from partition in partitions.Select(partition => partition.Name).Except(ends.Keys).Concat(behind)
-               let required = RequiredOf(partition)
+               let required = GetRequiredEnds(partition)
                where !arrived.GetValueOrDefault(partition).Covers(required)
                select new MissingRecords(
                    partition,
@@ -56,9 +54,20 @@ internal static class Backlog
                    IsLost: mirrored.GetValueOrDefault(partition.Topic)?.HasLeftSource() == true),
         ];
 
-        LogEnds RequiredOf(TopicPartition partition)
+        bool IsCopiedFromSource(string name)
         {
-            if (!(transactional.Contains(partition) ? marked : ends).TryGetValue(partition, out var end))
+            if (mirrored.TryGetValue(name, out var topic))
+            {
+                return !topic.FlowsBack();
+            }
+
+            return context.Settings.TakesTopic(name) && !context.Stored.Deleted.Contains(name);
+        }
+
+        LogEnds GetRequiredEnds(TopicPartition partition)
+        {
+            var sourceEnds = transactional.Contains(partition) ? endsAfterMarkers : ends;
+            if (!sourceEnds.TryGetValue(partition, out var end))
             {
                 return LogEnds.Unknown;
             }
@@ -76,12 +85,12 @@ internal static class Backlog
         var wanted = partitions.ToLookup(partition => partition.Topic);
         var following = context.Topics.Where(topic => wanted.Contains(topic.Name) && !topic.HasLeftSource()).ToList();
         var described = await context.Own.Admin.DescribeTopicsAsync(following.Select(topic => topic.Name), cancellation: cancellation);
-        var led = described.Values.Values
+        var partitionsWithLeader = described.Values.Values
             .SelectMany(topic => topic.Partitions.Where(partition => partition.Leader is not null)
                 .Select(partition => new TopicPartition(topic.Name, partition.Partition)).Intersect(wanted[topic.Name]))
             .ToList();
-        var stable = await LatestAsync(context.Own.Admin, led, readCommitted: true, cancellation);
-        var ends = await LatestAsync(context.Own.Admin, led, readCommitted: false, cancellation);
+        var stable = await LatestAsync(context.Own.Admin, partitionsWithLeader, readCommitted: true, cancellation);
+        var ends = await LatestAsync(context.Own.Admin, partitionsWithLeader, readCommitted: false, cancellation);
 
         // A forced cutover that has begun meanwhile appends markers, and lets writers in. Those offsets are not the source's.
         var latest = context.FindLatestTopics();
@@ -93,11 +102,21 @@ internal static class Backlog
     }
 
     /// <summary>Names the records that a position waits for: "orders-0 up to offset 299".</summary>
-    public static string Describe(IReadOnlyDictionary<TopicPartition, LogEnds> results) => Diagnostics.Checks.Names(
-    [
-        .. results.OrderBy(result => result.Key.Topic, StringComparer.Ordinal).ThenBy(result => result.Key.Partition).Select(result =>
-            result.Value == LogEnds.Unknown ? $"{result.Key} (no leader at the source)" : $"{result.Key} up to offset {result.Value.End - 1}"),
-    ]);
+    public static string Describe(IReadOnlyDictionary<TopicPartition, LogEnds> results)
+    {
+        var sorted = results.OrderBy(result => result.Key.Topic, StringComparer.Ordinal).ThenBy(result => result.Key.Partition);
+        return Diagnostics.Checks.Names([.. sorted.Select(result => DescribePartition(result.Key, result.Value))]);
+
+        static string DescribePartition(TopicPartition partition, LogEnds ends)
+        {
+            if (ends == LogEnds.Unknown)
+            {
+                return $"{partition} (no leader at the source)";
+            }
+
+            return $"{partition} up to offset {ends.End - 1}";
+        }
+    }
 
     public static bool IsTransactional(ProducerState producer) => producer.CoordinatorEpoch is not null || producer.TransactionStart is not null;
 
@@ -129,7 +148,10 @@ internal static class Backlog
     }
 
     private static async Task<Dictionary<TopicPartition, long>> LatestAsync(
-        AdminClient admin, IEnumerable<TopicPartition> partitions, bool readCommitted, CancellationToken cancellation) =>
-        (await admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => OffsetSpec.Latest), readCommitted, cancellation))
-            .Values.Where(end => end.Value.Offset is not null).ToDictionary(end => end.Key, end => end.Value.Offset!.Value);
+        AdminClient admin, IEnumerable<TopicPartition> partitions, bool readCommitted, CancellationToken cancellation)
+    {
+        var specs = partitions.ToDictionary(partition => partition, _ => OffsetSpec.Latest);
+        var ends = await admin.ListOffsetsAsync(specs, readCommitted, cancellation);
+        return ends.Values.Where(end => end.Value.Offset is not null).ToDictionary(end => end.Key, end => end.Value.Offset!.Value);
+    }
 }

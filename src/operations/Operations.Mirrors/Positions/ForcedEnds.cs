@@ -28,13 +28,17 @@ internal static class ForcedEnds
             return null;
         }
 
-        return
-        [
-            .. Enumerable.Range(0, int.MaxValue).Select(chunk => topic.Marks.GetValueOrDefault($"{Mark}.{chunk}")).TakeWhile(text => text is not null)
-                .SelectMany(text => text!.Split(','))
-                .Select(pair => Array.ConvertAll(pair.Split(':'), number => long.Parse(number, CultureInfo.InvariantCulture)))
-                .Select(pair => new LogEnds(pair[0], pair[1])),
-        ];
+        var ends = new List<LogEnds>();
+        for (var chunk = 0; topic.Marks.GetValueOrDefault($"{Mark}.{chunk}") is { } text; chunk++)
+        {
+            foreach (var pair in text.Split(','))
+            {
+                var offsets = Array.ConvertAll(pair.Split(':'), number => long.Parse(number, CultureInfo.InvariantCulture));
+                ends.Add(new LogEnds(End: offsets[0], Stable: offsets[1]));
+            }
+        }
+
+        return ends;
     }
 
     /// <param name="topics">Sealed, with their final ends.</param>
@@ -47,21 +51,21 @@ internal static class ForcedEnds
             new ParallelOptions { MaxDegreeOfParallelism = MaxParallelFetches, CancellationToken = cancellation },
             async (next, token) => ends[next.Topic.Name][next.Partition.Partition] =
                 await ReadAsync(context.Own, described[next.Topic.Name], next.Partition, next.Topic.Since - MaxClockSkew, token));
-        foreach (var some in topics.Chunk(TopicsPerRequest))
+        foreach (var topicChunk in topics.Chunk(TopicsPerRequest))
         {
-            await context.ChangeAsync(MirrorAction.Mark, new() { Topics = [.. some.Select(WithMarks)] }, cancellation);
+            await context.ChangeAsync(MirrorAction.Mark, new() { Topics = [.. topicChunk.Select(WithMarks)] }, cancellation);
         }
 
         AlterMirrorRequest.AlteredTopic WithMarks(MirrorTopic topic)
         {
-            var named = MirrorContext.Named(topic);
-            named.Values =
+            var alteredTopic = MirrorContext.Named(topic);
+            alteredTopic.Values =
             [
                 new() { Name = Mark, Value = topic.Marks[MirrorMarks.Switch] },
                 .. ends[topic.Name].Select(end => string.Create(CultureInfo.InvariantCulture, $"{end.End}:{end.Stable}")).Chunk(PartitionsPerMark)
                     .Select((pairs, chunk) => new AlterMirrorRequest.NamedValue { Name = $"{Mark}.{chunk}", Value = string.Join(',', pairs) }),
             ];
-            return named;
+            return alteredTopic;
         }
     }
 
@@ -99,9 +103,17 @@ internal static class ForcedEnds
             throw new ClientException(error, $"{name} cannot be read at offset {offset}: {error}.");
         }
 
-        return RecordBatchHeader.TryRead(data.Records.Memory.Span, out var header) == ErrorCode.None
-            && header.IsControl && header.BaseOffset == offset && header.MaxTimestamp >= since.ToUnixTimeMilliseconds()
-                ? data.AbortedTransactions?.Find(aborted => aborted.ProducerId == header.ProducerId && aborted.FirstOffset < offset)?.FirstOffset
-                : null;
+        if (RecordBatchHeader.TryRead(data.Records.Memory.Span, out var header) != ErrorCode.None)
+        {
+            return null;
+        }
+
+        var isCutoverMarker = header.IsControl && header.BaseOffset == offset && header.MaxTimestamp >= since.ToUnixTimeMilliseconds();
+        if (!isCutoverMarker)
+        {
+            return null;
+        }
+
+        return data.AbortedTransactions?.Find(aborted => aborted.ProducerId == header.ProducerId && aborted.FirstOffset < offset)?.FirstOffset;
     }
 }

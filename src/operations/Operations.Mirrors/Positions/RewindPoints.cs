@@ -20,17 +20,22 @@ internal sealed class RewindPoints
     /// <param name="ends">The ends of the repartition topics that it reads. They must be read after it was released.</param>
     public void Add(Offsets released, IReadOnlyDictionary<TopicPartition, long> ends)
     {
-        var topics = ends.Keys.Select(partition => partition.Topic).Distinct().Count();
+        var topicCount = ends.Keys.Select(partition => partition.Topic).Distinct().Count();
 
         // A position without lag follows itself, and so is safe at once.
-        for (var added = 0; added <= topics && (_points.Count == 0 || HasRead(_points[^1].Ends)); added++)
+        for (var added = 0; added <= topicCount; added++)
         {
+            if (_points.Count > 0 && !HasRead(_points[^1].Ends))
+            {
+                break;
+            }
+
             _points.Add((released, ends));
         }
 
-        if (_points.Count > topics)
+        if (_points.Count > topicCount)
         {
-            _points.RemoveRange(0, _points.Count - topics - 1);
+            _points.RemoveRange(0, _points.Count - topicCount - 1);
             Safe = _points[0].Position;
         }
 

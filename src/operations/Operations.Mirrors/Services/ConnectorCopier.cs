@@ -35,8 +35,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
 
     public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
     {
-        _own ??= openWorker() ?? (context.Settings.Find(OwnUrl) is { } url ? SourceService.Open(context.Settings, url) : null)
-            ?? throw new InvalidOperationException($"The node that leads the quorum has no Connect worker. Name one of this cluster with {OwnUrl}.");
+        _own ??= OpenLocalWorker(context);
         var source = SourceOf(context);
         var own = OwnWorker(_own);
         var originals = await ListedConnector.ListAsync(source, cancellation);
@@ -47,7 +46,10 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
             var copy = copies.GetValueOrDefault(original.Name);
             try
             {
-                notes.AddRange(await CopyAsync(context, original, copy, source, own, cancellation) is { } note ? [note] : []);
+                if (await CopyConnectorAsync(context, original, copy, source, own, cancellation) is { } note)
+                {
+                    notes.Add(note);
+                }
             }
             catch (ServiceException e)
             {
@@ -63,15 +65,15 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
             notes.Add(new("way back", "Connectors and the offsets of source connectors do not flow back. Stop one here before it runs there again."));
         }
 
-        foreach (var gone in _offsets.Keys.Union(_rejected.Keys).Except(originals.Keys).ToList())
+        foreach (var deletedName in _offsets.Keys.Union(_rejected.Keys).Except(originals.Keys).ToList())
         {
-            _offsets.Remove(gone);
-            _rejected.Remove(gone);
+            _offsets.Remove(deletedName);
+            _rejected.Remove(deletedName);
         }
 
-        // A user waits for a handover.
-        Interval = TimeSpan.FromSeconds(
-            originals.Values.Any(original => original.IsStopped && copies.GetValueOrDefault(original.Name)?.Mark is not null) ? 1 : 5);
+        // Poll faster while a user waits for a handover.
+        var isHandoverPending = originals.Values.Any(original => original.IsStopped && copies.GetValueOrDefault(original.Name)?.Mark is not null);
+        Interval = TimeSpan.FromSeconds(isHandoverPending ? 1 : 5);
         return notes;
     }
 
@@ -80,11 +82,12 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     {
         await ReleaseAllAsync(context, cancellation);
         var source = SourceOf(context);
-        foreach (var original in (await ListedConnector.ListAsync(source, cancellation)).Values.Where(connector => !connector.IsSink
-            && !connector.IsStopped))
+        var originals = await ListedConnector.ListAsync(source, cancellation);
+        foreach (var original in originals.Values.Where(connector => !connector.IsSink && !connector.IsStopped))
         {
-            if ((await original.ReadTopicsAsync(source, cancellation))?.FirstOrDefault(name =>
-                topics.Any(mirrorTopic => mirrorTopic.Name == name)) is { } topic)
+            var outputs = await original.ReadTopicsAsync(source, cancellation);
+            var topic = outputs?.FirstOrDefault(name => topics.Any(mirrorTopic => mirrorTopic.Name == name));
+            if (topic is not null)
             {
                 throw new MirrorRejectedException(
                     $"The source's connector {original.Name} writes to {topic}. Stop it there first: PUT /{original.Path}/stop");
@@ -120,6 +123,21 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     private Task ReleaseAllAsync(MirrorContext context, CancellationToken cancellation) =>
         Task.WhenAll(_offsets.Values.Select(offsets => offsets.ReleaseAsync(context, cancellation)));
 
+    private HttpClient OpenLocalWorker(MirrorContext context)
+    {
+        if (openWorker() is { } client)
+        {
+            return client;
+        }
+
+        if (context.Settings.Find(OwnUrl) is { } url)
+        {
+            return SourceService.Open(context.Settings, url);
+        }
+
+        throw new InvalidOperationException($"The node that leads the quorum has no Connect worker. Name one of this cluster with {OwnUrl}.");
+    }
+
     private static JsonService OwnWorker(HttpClient client) => new(client, client.BaseAddress!, "This cluster's worker", "application/json");
 
     private JsonService SourceOf(MirrorContext context)
@@ -132,16 +150,29 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
     private static (string State, string Hash)? MarkOf(ListedConnector copy, MirrorContext context) =>
         copy.Mark?.Split(':', 3) is [var state, var hash, var mirror] && mirror == context.Name ? (state, hash) : null;
 
-    private async Task<MirrorNote?> CopyAsync(
+    private static MirrorNote? DescribeNameConflict(ListedConnector original, ListedConnector local)
+    {
+        if (original.IsStopped)
+        {
+            return null;
+        }
+
+        if (local.IsStopped)
+        {
+            return new(original.Name, "This cluster has its own connector of this name. Nothing is copied to it.");
+        }
+
+        return new(original.Name, "Both clusters have a connector of this name that is not stopped. Stop one of them.", IsWarning: true);
+    }
+
+    private async Task<MirrorNote?> CopyConnectorAsync(
         MirrorContext context, ListedConnector original, ListedConnector? copy, JsonService source, JsonService own, CancellationToken cancellation)
     {
         var name = original.Name;
         var mark = copy is null ? null : MarkOf(copy, context);
         if (copy is not null && mark is null)
         {
-            return original.IsStopped ? null
-                : copy.IsStopped ? new(name, "This cluster has its own connector of this name. Nothing is copied to it.")
-                : new(name, "Both clusters have a connector of this name that is not stopped. Stop one of them.", IsWarning: true);
+            return DescribeNameConflict(original, copy);
         }
 
         if (copy is null && context.Marks.ContainsKey(Copied + name))
@@ -162,26 +193,30 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
             await context.MarkAsync(new Dictionary<string, string?> { [Copied + name] = "copied" }, cancellation);
         }
 
-        var (state, copied) = mark!.Value;
+        var (state, copiedHash) = mark!.Value;
         if (!original.IsStopped)
         {
             // Before anything else that may fail.
-            await MarkAsync(Held);
+            await SetStateAsync(Held);
         }
 
-        var offsets = _offsets[name] = _offsets.GetValueOrDefault(name) ?? new();
+        var offsets = _offsets.GetValueOrDefault(name) ?? new();
+        _offsets[name] = offsets;
         var obstacle = await offsets.CopyAsync(context, original, source, own, cancellation);
-        await MarkAsync(obstacle is null ? Ready : Held);
-        return new(
-            name,
-            (obstacle is null ? $"It is ready, with its last offsets: milena connect resume {name}" : $"It is stopped here. {obstacle}")
-                + (isChangedHere && copied != original.Hash ? " (Its settings have changed on both sides. This cluster's stay.)" : ""));
+        await SetStateAsync(obstacle is null ? Ready : Held);
+        var text = obstacle is null ? $"It is ready, with its last offsets: milena connect resume {name}" : $"It is stopped here. {obstacle}";
+        if (isChangedHere && copiedHash != original.Hash)
+        {
+            text += " (Its settings have changed on both sides. This cluster's stay.)";
+        }
 
-        async Task MarkAsync(string next)
+        return new(name, text);
+
+        async Task SetStateAsync(string next)
         {
             if (state != next)
             {
-                var change = new JsonObject { [ListedConnector.MarkSetting] = $"{next}:{copied}:{context.Name}" };
+                var change = new JsonObject { [ListedConnector.MarkSetting] = $"{next}:{copiedHash}:{context.Name}" };
                 await own.SendAsync(HttpMethod.Patch, $"{original.Path}/config", change, cancellation);
                 state = next;
             }
@@ -204,20 +239,22 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
         var settings = original.ToJson($"{Held}:{original.Hash}:{context.Name}");
         try
         {
-            if (!isNew)
+            if (isNew)
             {
-                // Not PUT, which would create and start the connector if a user has just deleted it.
-                var before = await own.GetAsync($"{original.Path}/config", cancellation) as JsonObject ?? [];
-                before.Select(pair => pair.Key).Except(settings.Select(setting => setting.Key)).ToList().ForEach(key => settings[key] = null);
+                var connector = new JsonObject { ["name"] = original.Name, ["config"] = settings, ["initial_state"] = "STOPPED" };
+                await own.SendAsync(HttpMethod.Post, "connectors", connector, cancellation);
+                return;
             }
 
-            await (isNew
-                ? own.SendAsync(
-                    HttpMethod.Post,
-                    "connectors",
-                    new JsonObject { ["name"] = original.Name, ["config"] = settings, ["initial_state"] = "STOPPED" },
-                    cancellation)
-                : own.SendAsync(HttpMethod.Patch, $"{original.Path}/config", settings, cancellation));
+            var before = await own.GetAsync($"{original.Path}/config", cancellation) as JsonObject ?? [];
+            var removedKeys = before.Select(pair => pair.Key).Except(settings.Select(setting => setting.Key)).ToList();
+            foreach (var key in removedKeys)
+            {
+                settings[key] = null;
+            }
+
+            // Not PUT, which would create and start the connector if a user has just deleted it.
+            await own.SendAsync(HttpMethod.Patch, $"{original.Path}/config", settings, cancellation);
         }
         catch (ServiceException e) when (e.Code == 400)
         {
@@ -242,6 +279,7 @@ public sealed class ConnectorCopier(Func<HttpClient?> openWorker) : IMirrorCopie
             secrets.Add(value is not null && Secrets.IsSecret(name, value) ? value : null);
         }
 
-        return $"{(copy is null ? "It is not copied" : "Its copy is not up to date")}. {secrets.Hide(error.Message).ReplaceLineEndings(" ")}";
+        var summary = copy is null ? "It is not copied" : "Its copy is not up to date";
+        return $"{summary}. {secrets.Hide(error.Message).ReplaceLineEndings(" ")}";
     }
 }
