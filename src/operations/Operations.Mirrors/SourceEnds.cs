@@ -42,18 +42,22 @@ internal sealed record SourceEnds(IReadOnlyDictionary<TopicPartition, long> Offs
             return $"A transaction is open in {open.Topic}:{open.Partition} at the source. Have its producer end it, or wait until it times out.";
         }
 
-        var here = topics.SelectMany(topic => topic.Partitions,
+        var localPartitions = topics.SelectMany(topic => topic.Partitions,
             (topic, partition) => (Name: new TopicPartition(topic.Name, partition.Partition), Progress: partition))
             .ToDictionary(entry => entry.Name, entry => entry.Progress);
-        return Offsets.Select(end => DifferenceOf($"{end.Key.Topic}:{end.Key.Partition}", end.Value, here.GetValueOrDefault(end.Key)))
+        return Offsets.Select(end => DifferenceOf($"{end.Key.Topic}:{end.Key.Partition}", end.Value, localPartitions.GetValueOrDefault(end.Key)))
             .FirstOrDefault(difference => difference is not null);
     }
 
-    private static string? DifferenceOf(string name, long end, MirrorPartition? here) =>
-        here is null ? $"The partition {name} has no leader here that reports on it."
-        : here.Error is not null ? $"The partition {name} does not follow: {here.Error}"
-        : here.EndOffset < end ? $"The partition {name} is still {end - here.EndOffset} records behind. Try again later, or with a longer --wait."
-        : here.EndOffset > end ? $"The partition {name} ends at {here.EndOffset} here, and at {end} at the source, which has lost records."
-        : here.HasOpenTransaction ? $"A transaction is open in {name}."
-        : null;
+    private static string? DifferenceOf(string name, long end, MirrorPartition? local) => local switch
+    {
+        null => $"The partition {name} has no leader here that reports on it.",
+        { Error: not null } => $"The partition {name} does not follow: {local.Error}",
+        _ when local.EndOffset < end =>
+            $"The partition {name} is still {end - local.EndOffset} records behind. Try again later, or with a longer --wait.",
+        _ when local.EndOffset > end =>
+            $"The partition {name} ends at {local.EndOffset} here, and at {end} at the source, which has lost records.",
+        { HasOpenTransaction: true } => $"A transaction is open in {name}.",
+        _ => null,
+    };
 }

@@ -28,9 +28,18 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
         {
             try
             {
-                await (first.State == MirrorState.CatchingUp ? CatchUpAsync(context, topics, stopping)
-                    : first.IsForced ? ForceAsync(context, topics, stopping)
-                    : SealAsync(context, topics, stopping));
+                if (first.State == MirrorState.CatchingUp)
+                {
+                    await CatchUpAsync(context, topics, stopping);
+                }
+                else if (first.IsForced)
+                {
+                    await ForceAsync(context, topics, stopping);
+                }
+                else
+                {
+                    await SealAsync(context, topics, stopping);
+                }
             }
             catch (MirrorRejectedException error) when (!first.IsForced)
             {
@@ -48,9 +57,12 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
     private static string Names(IEnumerable<string> topics)
     {
         var all = topics.ToList();
-        return all.Count > NamedTopics
-            ? $"{string.Join(", ", all.Take(NamedTopics))} and {all.Count - NamedTopics} more topics"
-            : string.Join(", ", all);
+        if (all.Count <= NamedTopics)
+        {
+            return string.Join(", ", all);
+        }
+
+        return $"{string.Join(", ", all.Take(NamedTopics))} and {all.Count - NamedTopics} more topics";
     }
 
     private static TimeSpan TimeoutOf(MirrorTopic topic) =>
@@ -76,28 +88,40 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
         var began = link.Time.GetTimestamp();
         var quiet = context.Settings.SwitchQuiet;
         SourceEnds? last = null;
-        var stillSince = began;
+        var unchangedSince = began;
         long? movingSince = null;
         while (IsCurrent(topics))
         {
             string? obstacle = null;
             try
             {
-                var asked = link.Time.GetTimestamp();
+                var requestedAt = link.Time.GetTimestamp();
                 var ends = await SourceEnds.ReadAsync(context, topics, stopping);
                 var moved = ends.MovedSince(last ?? ends);
-                (last, stillSince) = (ends, last is null || moved.Count > 0 ? link.Time.GetTimestamp() : stillSince);
-                // The last records of writers that were just stopped may still arrive. Only lasting movement means writers.
-                if (moved.Count > 0 && link.Time.GetElapsedTime(movingSince ??= stillSince, stillSince) >= quiet)
+                if (last is null || moved.Count > 0)
                 {
-                    throw new MirrorRejectedException(Writers(moved));
+                    unchangedSince = link.Time.GetTimestamp();
                 }
 
-                if (link.Time.GetElapsedTime(stillSince, asked) >= quiet
-                    && (obstacle = ends.DifferenceTo(await ProgressAsync(context, topics, stopping))) is null)
+                last = ends;
+                if (moved.Count > 0)
                 {
-                    await context.MoveAsync(topics, MirrorState.Sealing, null, stopping);
-                    return;
+                    // The last records of writers that were just stopped may still arrive. Only lasting movement means writers.
+                    movingSince ??= unchangedSince;
+                    if (link.Time.GetElapsedTime(movingSince.Value, unchangedSince) >= quiet)
+                    {
+                        throw new MirrorRejectedException(Writers(moved));
+                    }
+                }
+
+                if (link.Time.GetElapsedTime(unchangedSince, requestedAt) >= quiet)
+                {
+                    obstacle = ends.DifferenceTo(await ProgressAsync(context, topics, stopping));
+                    if (obstacle is null)
+                    {
+                        await context.MoveAsync(topics, MirrorState.Sealing, null, stopping);
+                        return;
+                    }
                 }
             }
             catch (ClientException e)
@@ -134,7 +158,10 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
             }
             catch (Exception e) when (e is not MirrorRejectedException && !stopping.IsCancellationRequested)
             {
-                obstacle = timeout.IsCancellationRequested ? obstacle : e.Message;
+                if (!timeout.IsCancellationRequested)
+                {
+                    obstacle = e.Message;
+                }
             }
 
             await Task.Delay(Poll, link.Time, stopping);
@@ -162,8 +189,9 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
             await run.Copier.FinishAsync(link.FindContext() ?? context, ended, cancellation);
         }
 
-        // Nothing can shut writers out of the source, so the last look comes as late as it can.
-        if ((await SourceEnds.ReadAsync(context, topics, cancellation)).MovedSince(before) is { Count: > 0 } moved)
+        // Nothing can fence writers at the source, so its end offsets are checked again as late as possible.
+        var after = await SourceEnds.ReadAsync(context, topics, cancellation);
+        if (after.MovedSince(before) is { Count: > 0 } moved)
         {
             throw new MirrorRejectedException(Writers(moved));
         }
@@ -181,22 +209,20 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
             return;
         }
 
-        var unread = await TryAsync(limit => ForcedEnds.StoreAsync(context, ended, limit), MinSealTimeout, stopping) is { } reason
-            ? $" Which transactions were aborted is not known: {reason}"
-            : "";
+        var storeError = await TryAsync(limit => ForcedEnds.StoreAsync(context, ended, limit), MinSealTimeout, stopping);
+        var abortsWarning = storeError is null ? "" : $" Which transactions were aborted is not known: {storeError}";
         var found = await MirrorDrill.FindGapsAsync(context.Own, context.Name, await ProgressAsync(context, topics, stopping), stopping);
         var gaps = found.Gaps.ToLookup(gap => gap.Partition.Topic);
-        await WithoutRoundsAsync(
-            interrupt: true,
-            async () =>
+        await WithoutRoundsAsync(interrupt: true, FinishAndOpenAsync, stopping);
+
+        async Task FinishAndOpenAsync()
+        {
+            if (link.FindContext() is { } current && IsCurrent(topics))
             {
-                if (link.FindContext() is { } now && IsCurrent(topics))
-                {
-                    var failure = $"{unread} {found.Warning}".TrimEnd() + await TryFinishAsync(now, ended, stopping);
-                    await OpenAsync(now, ended, topic => $"Cut over with --now. {MirrorGap.Summarize([.. gaps[topic.Name]])}{failure}", stopping);
-                }
-            },
-            stopping);
+                var failure = $"{abortsWarning} {found.Warning}".TrimEnd() + await TryFinishAsync(current, ended, stopping);
+                await OpenAsync(current, ended, topic => $"Cut over with --now. {MirrorGap.Summarize([.. gaps[topic.Name]])}{failure}", stopping);
+            }
+        }
     }
 
     /// <returns>Sentences about what the final round could not copy; empty if it copied all.</returns>
@@ -204,18 +230,24 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
     {
         if (await TryAsync(context.CheckSourceAsync, ForcedLimits.Source, stopping) is not null)
         {
-            var unfinished = await Task.WhenAll(copiers.Select(async run =>
-                await TryAsync(limit => run.Copier.FinishAloneAsync(context, ended, limit), MinSealTimeout, stopping) is { } reason
-                    ? $" The {run.Copier.Kind} may be ahead of the records here: {reason}"
-                    : ""));
+            var unfinished = await Task.WhenAll(copiers.Select(FinishWithoutSourceAsync));
             return $" The source did not respond, so offsets and all other copies are as they were last copied.{string.Concat(unfinished)}";
         }
 
-        var failures = await Task.WhenAll(copiers.Select(async run =>
-            await TryAsync(limit => run.Copier.FinishAsync(context, ended, limit), ForcedLimits.Copiers, stopping) is { } reason
-                ? $" The {run.Copier.Kind} are as they were last copied: {reason}"
-                : ""));
+        var failures = await Task.WhenAll(copiers.Select(FinishWithSourceAsync));
         return string.Concat(failures);
+
+        async Task<string> FinishWithoutSourceAsync(CopierRun run)
+        {
+            var reason = await TryAsync(limit => run.Copier.FinishAloneAsync(context, ended, limit), MinSealTimeout, stopping);
+            return reason is null ? "" : $" The {run.Copier.Kind} may be ahead of the records here: {reason}";
+        }
+
+        async Task<string> FinishWithSourceAsync(CopierRun run)
+        {
+            var reason = await TryAsync(limit => run.Copier.FinishAsync(context, ended, limit), ForcedLimits.Copiers, stopping);
+            return reason is null ? "" : $" The {run.Copier.Kind} are as they were last copied: {reason}";
+        }
     }
 
     /// <returns>Why the work has failed; null if it has not.</returns>
@@ -248,9 +280,9 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
 
         AlterMirrorRequest.AlteredTopic WithEnds(MirrorTopic topic)
         {
-            var named = MirrorContext.Named(topic, note(topic));
-            named.SwitchOffsets = [.. topic.Partitions.Select(partition => partition.EndOffset)];
-            return named;
+            var alteredTopic = MirrorContext.Named(topic, note(topic));
+            alteredTopic.SwitchOffsets = [.. topic.Partitions.Select(partition => partition.EndOffset)];
+            return alteredTopic;
         }
     }
 
@@ -258,20 +290,20 @@ internal sealed class SwitchRun(string id, MirrorLink link, IReadOnlyList<Copier
     private async Task WithoutRoundsAsync(bool interrupt, Func<Task> work, CancellationToken cancellation)
     {
         await finishing.WaitAsync(cancellation);
-        var held = new List<CopierRun>();
+        var pausedRuns = new List<CopierRun>();
         try
         {
             foreach (var run in copiers)
             {
                 await run.HoldAsync(interrupt, cancellation);
-                held.Add(run);
+                pausedRuns.Add(run);
             }
 
             await work();
         }
         finally
         {
-            held.ForEach(run => run.Release());
+            pausedRuns.ForEach(run => run.Release());
             finishing.Release();
         }
     }

@@ -19,24 +19,31 @@ internal sealed class TopicCopier : IMirrorCopier
     public TimeSpan Interval => TimeSpan.FromSeconds(2);
 
     /// <summary>Whether the source's topic was deleted, or deleted and created again.</summary>
-    public static bool IsGone(MirrorTopic topic, Results<string, TopicDescription> source) => source.Values.TryGetValue(topic.Name, out var there)
-        ? (topic.SourceTopicId != Guid.Empty && there.Id != topic.SourceTopicId) || there.Partitions.Count < topic.PartitionCount
-        : source.Errors[topic.Name].Code == ErrorCode.UnknownTopicOrPartition;
+    public static bool IsGone(MirrorTopic topic, Results<string, TopicDescription> source)
+    {
+        if (!source.Values.TryGetValue(topic.Name, out var sourceTopic))
+        {
+            return source.Errors[topic.Name].Code == ErrorCode.UnknownTopicOrPartition;
+        }
+
+        var hasOtherId = topic.SourceTopicId != Guid.Empty && sourceTopic.Id != topic.SourceTopicId;
+        return hasOtherId || sourceTopic.Partitions.Count < topic.PartitionCount;
+    }
 
     public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
     {
         var listed = (await context.Source.Admin.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name)
             .Where(context.Settings.TakesTopic).ToHashSet();
-        var chosen = listed.Except(context.Topics.Select(topic => topic.Name)).Order(StringComparer.Ordinal)
-            .ToLookup(context.Stored.Deleted.Contains);
+        var unmirrored = listed.Except(context.Topics.Select(topic => topic.Name)).Order(StringComparer.Ordinal).ToList();
+        var deletedHere = unmirrored.FindAll(context.Stored.Deleted.Contains);
         List<MirrorNote> notes =
         [
-            .. chosen[true].Select(
+            .. deletedHere.Select(
                 name => new MirrorNote(name, $"It was deleted here. To mirror it again: milena mirror resume {context.Name} {name}")),
             .. context.Settings.PatternsWithout(listed.Union(context.Topics.Select(topic => topic.Name)).ToHashSet()).Select(
                 pattern => new MirrorNote(pattern, "It matches no topic, or only those that are excluded, internal, or hidden from the mirror.")),
         ];
-        await AddAsync(context, [.. chosen[false]], notes, cancellation);
+        await AddAsync(context, [.. unmirrored.Except(deletedHere)], notes, cancellation);
         context.RejectedTopics = notes.Where(note => note.IsWarning).Select(note => note.Subject).ToHashSet();
         await UpdateAsync(context, [.. context.Topics.Where(topic => topic.State < MirrorState.Switched && !topic.IsPaused)], notes, cancellation);
         return notes;
@@ -52,10 +59,10 @@ internal sealed class TopicCopier : IMirrorCopier
             return;
         }
 
-        var taken = (await context.Own.Admin.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name).Intersect(names).ToList();
-        notes.AddRange(taken.Select(name => NotMirrored(
+        var conflictingNames = (await context.Own.Admin.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name).Intersect(names).ToList();
+        notes.AddRange(conflictingNames.Select(name => NotMirrored(
             name, "This cluster has another topic of that name. Delete it here, or leave it out with --exclude-topics.")));
-        var described = await context.Source.Admin.DescribeTopicsAsync(names.Except(taken), cancellation: cancellation);
+        var described = await context.Source.Admin.DescribeTopicsAsync(names.Except(conflictingNames), cancellation: cancellation);
         notes.AddRange(described.Errors.Where(error => error.Value.Code != ErrorCode.UnknownTopicOrPartition)
             .Select(error => NotMirrored(error.Key, error.Value.Message)));
 
@@ -67,10 +74,10 @@ internal sealed class TopicCopier : IMirrorCopier
         notes.AddRange(forks.Errors.Where(error => error.Value.Code != ErrorCode.UnknownTopicOrPartition)
             .Select(error => NotMirrored(error.Key, error.Value.Message)));
         var wanted =
-            from one in settings.Values
-            let topic = described[one.Key.Name]
+            from config in settings.Values
+            let topic = described[config.Key.Name]
             where topic.Partitions.Count > 0 && forks.Values.ContainsKey(topic.Name)
-            let values = TopicSettings.Wanted(one.Value).Concat(ForkCopy.SettingsOf(forks[topic.Name]))
+            let values = TopicSettings.Wanted(config.Value).Concat(ForkCopy.SettingsOf(forks[topic.Name]))
             select new AlterMirrorRequest.AlteredTopic
             {
                 Name = topic.Name,
@@ -80,15 +87,15 @@ internal sealed class TopicCopier : IMirrorCopier
                 Replicas = topic.Partitions.Min(partition => partition.Replicas.Count),
                 Values = [.. values.Select(set => new AlterMirrorRequest.NamedValue { Name = set.Key, Value = set.Value })],
             };
-        foreach (var some in wanted.Chunk(TopicsPerRequest))
+        foreach (var chunk in wanted.Chunk(TopicsPerRequest))
         {
-            if (await TryAsync(context, MirrorAction.AddTopics, some, cancellation) is null)
+            if (await TryAsync(context, MirrorAction.AddTopics, chunk, cancellation) is null)
             {
                 continue;
             }
 
             // One topic that is refused must not keep the others out.
-            foreach (var topic in some)
+            foreach (var topic in chunk)
             {
                 if (await TryAsync(context, MirrorAction.AddTopics, [topic], cancellation) is { } reason)
                 {
@@ -112,18 +119,18 @@ internal sealed class TopicCopier : IMirrorCopier
             var resource = ConfigResource.Topic(topic.Name);
             if (IsGone(topic, described))
             {
-                await NoteLossAsync(context, topic, isBack: described.Values.ContainsKey(topic.Name), notes, cancellation);
+                await NoteLossAsync(context, topic, isRecreated: described.Values.ContainsKey(topic.Name), notes, cancellation);
             }
             else if ((described.Errors.GetValueOrDefault(topic.Name) ?? settings.Errors.GetValueOrDefault(resource)) is { } error)
             {
                 notes.Add(new MirrorNote(topic.Name, $"The source does not describe its partitions or settings. {error.Message}", IsWarning: true));
             }
-            else if (own.Values.TryGetValue(resource, out var here))
+            else if (own.Values.TryGetValue(resource, out var localSettings))
             {
                 await MarkLeaderEpochAsync(context, topic, LeaderEpochOf(described[topic.Name]), cancellation);
                 await GrowAsync(context, topic, described[topic.Name].Partitions.Count, notes, cancellation);
-                notes.AddRange(TopicSettings.LeftOut(settings[resource], here).Select(text => new MirrorNote(topic.Name, text)));
-                await ChangeAsync(context, resource, TopicSettings.Changes(settings[resource], here), notes, cancellation);
+                notes.AddRange(TopicSettings.LeftOut(settings[resource], localSettings).Select(text => new MirrorNote(topic.Name, text)));
+                await ChangeAsync(context, resource, TopicSettings.Changes(settings[resource], localSettings), notes, cancellation);
             }
         }
     }
@@ -143,9 +150,9 @@ internal sealed class TopicCopier : IMirrorCopier
     }
 
     private static async Task NoteLossAsync(
-        MirrorContext context, MirrorTopic topic, bool isBack, List<MirrorNote> notes, CancellationToken cancellation)
+        MirrorContext context, MirrorTopic topic, bool isRecreated, List<MirrorNote> notes, CancellationToken cancellation)
     {
-        var text = $"The source's topic was deleted{(isBack ? " and created again" : "")}. Its records stay here. To keep them and write here: "
+        var text = $"The source's topic was deleted{(isRecreated ? " and created again" : "")}. Its records stay here. To keep them and write here: "
             + $"milena mirror switch {context.Name} {topic.Name} --now. To follow a new topic of that name, delete this one and resume it.";
         notes.Add(new MirrorNote(topic.Name, text, IsWarning: true));
 
@@ -159,15 +166,20 @@ internal sealed class TopicCopier : IMirrorCopier
     private static async Task GrowAsync(
         MirrorContext context, MirrorTopic topic, int partitions, List<MirrorNote> notes, CancellationToken cancellation)
     {
-        if (partitions > topic.PartitionCount && !topic.Marks.ContainsKey(Groups.OffsetCut.FirstPartitionCount))
+        if (partitions <= topic.PartitionCount)
+        {
+            return;
+        }
+
+        if (!topic.Marks.ContainsKey(Groups.OffsetCut.FirstPartitionCount))
         {
             await context.MarkAsync(
                 topic, new Dictionary<string, string?> { [Groups.OffsetCut.FirstPartitionCount] = $"{topic.PartitionCount}" }, cancellation);
         }
 
-        var named = MirrorContext.Named(topic);
-        named.Partitions = partitions;
-        if (partitions > topic.PartitionCount && await TryAsync(context, MirrorAction.AddPartitions, [named], cancellation) is { } reason)
+        var alteredTopic = MirrorContext.Named(topic);
+        alteredTopic.Partitions = partitions;
+        if (await TryAsync(context, MirrorAction.AddPartitions, [alteredTopic], cancellation) is { } reason)
         {
             notes.Add(new MirrorNote(topic.Name, $"It has {partitions} partitions at the source, and cannot get them. {reason}", IsWarning: true));
         }

@@ -17,7 +17,8 @@ internal static class TopicSettings
     ];
 
     public static Dictionary<string, string> Wanted(IReadOnlyDictionary<string, ConfigEntry> source) => source.Values
-        .Where(setting => setting.Value is not null && !OfCluster.Contains(setting.Name) && (!setting.IsDefault || Always.Contains(setting.Name)))
+        .Where(setting => setting.Value is not null && !OfCluster.Contains(setting.Name))
+        .Where(setting => !setting.IsDefault || Always.Contains(setting.Name))
         .ToDictionary(setting => setting.Name, setting => setting.Value!);
 
     /// <summary>The changes that give a topic here the settings of its source.</summary>
@@ -35,16 +36,25 @@ internal static class TopicSettings
     }
 
     /// <summary>The settings of the source's topic that do not hold here, each with the reason.</summary>
-    public static IEnumerable<string> LeftOut(IReadOnlyDictionary<string, ConfigEntry> source, IReadOnlyDictionary<string, ConfigEntry> here) =>
-        from setting in source.Values
-        where setting.Source == ConfigSource.Topic || (setting is { Name: "min.insync.replicas", Value: not "1" })
-        let own = here.GetValueOrDefault(setting.Name)
-        where own is null || (OfCluster.Contains(setting.Name) && own.Value != setting.Value)
-        orderby setting.Name
-        select own is null
-            ? $"The setting {setting.Name} is not copied: Milena does not have it."
-            : $"The setting {setting.Name}={setting.Value} is not copied: it is about the source's brokers. Set it here if it is needed.";
+    public static IEnumerable<string> LeftOut(IReadOnlyDictionary<string, ConfigEntry> source, IReadOnlyDictionary<string, ConfigEntry> here)
+    {
+        var relevantSettings = source.Values
+            .Where(setting => setting is { Source: ConfigSource.Topic } or { Name: "min.insync.replicas", Value: not "1" })
+            .OrderBy(setting => setting.Name);
+        foreach (var setting in relevantSettings)
+        {
+            var local = here.GetValueOrDefault(setting.Name);
+            if (local is null)
+            {
+                yield return $"The setting {setting.Name} is not copied: Milena does not have it.";
+            }
+            else if (OfCluster.Contains(setting.Name) && local.Value != setting.Value)
+            {
+                yield return $"The setting {setting.Name}={setting.Value} is not copied: it is about the source's brokers. Set it here if it is needed.";
+            }
+        }
+    }
 
-    private static bool IsSame(string? one, string other) =>
-        string.Equals(one?.Replace(" ", "", StringComparison.Ordinal), other.Replace(" ", "", StringComparison.Ordinal), StringComparison.Ordinal);
+    private static bool IsSame(string? first, string second) =>
+        string.Equals(first?.Replace(" ", "", StringComparison.Ordinal), second.Replace(" ", "", StringComparison.Ordinal), StringComparison.Ordinal);
 }

@@ -34,28 +34,52 @@ internal sealed class ConnectorOffsetCopy
     {
         var offsets = await original.ReadOffsetsAsync(source, cancellation);
         _sink = original.IsSink ? (original, offsets) : null;
-        _resting = !original.IsStopped ? null
-            : _resting is { } last && AreSame(last.Offsets, offsets) ? last : (offsets, context.Time.GetTimestamp());
+        if (!original.IsStopped)
+        {
+            _resting = null;
+        }
+        else if (_resting is not { } last || !AreSame(last.Offsets, offsets))
+        {
+            _resting = (offsets, context.Time.GetTimestamp());
+        }
+
         var (wanted, obstacle) = original.IsSink
             ? await OfSinkAsync(context, original, offsets, cancellation)
             : await OfSourceAsync(context, await original.ReadTopicsAsync(source, cancellation), offsets, cancellation);
         if (wanted is not null)
         {
             var isFinal = original.IsStopped && AreSame(wanted, offsets);
-            await WriteAsync(original, own, isFinal ? wanted : SlotOffsets.Guard(original, wanted), cancellation);
+            var safeOffsets = isFinal ? wanted : SlotOffsets.Guard(original, wanted);
+            await WriteAsync(original, own, safeOffsets, cancellation);
         }
 
-        return !original.IsStopped ? $"To hand it over, stop it at the source. {obstacle}".TrimEnd()
-            : obstacle ?? (context.Time.GetElapsedTime(_resting!.Value.Since) < QuietFactor * context.Settings.SwitchQuiet ? LastOffsets : null);
+        if (!original.IsStopped)
+        {
+            return $"To hand it over, stop it at the source. {obstacle}".TrimEnd();
+        }
+
+        if (obstacle is not null)
+        {
+            return obstacle;
+        }
+
+        var unchangedFor = context.Time.GetElapsedTime(_resting!.Value.Since);
+        return unchangedFor < QuietFactor * context.Settings.SwitchQuiet ? LastOffsets : null;
     }
 
     /// <summary>Moves a sink past the records that have arrived since the last round, as far as the original had written them.</summary>
     /// <remarks>The end of that round may lie inside an object of the sink, whose records it would store again under a new name.</remarks>
     public async Task AdvanceSinkAsync(MirrorContext context, JsonService own, CancellationToken cancellation)
     {
-        if (_sink is var (original, offsets) && (await OfSinkAsync(context, original, offsets, cancellation)).Offsets is { } wanted)
+        if (_sink is not { } sink)
         {
-            await WriteAsync(original, own, wanted, cancellation);
+            return;
+        }
+
+        var (wanted, _) = await OfSinkAsync(context, sink.Original, sink.Offsets, cancellation);
+        if (wanted is not null)
+        {
+            await WriteAsync(sink.Original, own, wanted, cancellation);
         }
     }
 
@@ -67,15 +91,16 @@ internal sealed class ConnectorOffsetCopy
         _positions.Release(arrived);
     }
 
-    private static bool AreSame(Dictionary<string, string> one, Dictionary<string, string> other) => one.ToHashSet().SetEquals(other);
+    private static bool AreSame(Dictionary<string, string> first, Dictionary<string, string> second) => first.ToHashSet().SetEquals(second);
 
     private static bool IsOurs(MirrorTopic topic) => topic.State is MirrorState.Switched or MirrorState.Returning;
 
     private async Task<(Dictionary<string, string>? Offsets, string? Obstacle)> OfSourceAsync(
-        MirrorContext context, IReadOnlyList<string>? written, Dictionary<string, string> offsets, CancellationToken cancellation)
+        MirrorContext context, IReadOnlyList<string>? outputTopics, Dictionary<string, string> offsets, CancellationToken cancellation)
     {
         // A worker forgets a connector's topics when it is deleted, and keeps its offsets. Their records may then be in any topic.
-        var backlog = await Backlog.ReadAsync(context, written is [] && offsets.Count > 0 ? null : written, cancellation);
+        var knownOutputs = outputTopics is [] && offsets.Count > 0 ? null : outputTopics;
+        var backlog = await Backlog.ReadAsync(context, knownOutputs, cancellation);
         _positions.Add(offsets, backlog.ToDictionary(missing => missing.Partition, missing => missing.Required));
         await ReleaseAsync(context, cancellation);
         if (backlog.Where(missing => missing.IsLost && missing.Required != LogEnds.Unknown).Min(missing => missing.Partition.Topic) is { } left)
@@ -85,39 +110,48 @@ internal sealed class ConnectorOffsetCopy
         }
 
         var mirrored = context.Topics.Select(topic => topic.Name).ToHashSet();
-        var following = context.Topics.Where(topic => !IsOurs(topic) && written?.Contains(topic.Name) != false).ToList();
-        string?[] obstacles =
-        [
-            backlog.Find(missing => !mirrored.Contains(missing.Partition.Topic)) is { } coming
-                ? $"The mirror has not got its topic {coming.Partition.Topic}."
-                : null,
-            following.Count > 0 ? $"Cut over {string.Join(", ", following.Select(topic => topic.Name))}." : null,
-            _positions.IsPending ? $"Its newest offsets are pending until its records have arrived: {Backlog.Describe(_positions.Newest)}." : null,
-        ];
-        return (_positions.Released, obstacles.Any(obstacle => obstacle is not null) ? string.Join(' ', obstacles.OfType<string>()) : null);
+        var following = context.Topics.Where(topic => !IsOurs(topic) && outputTopics?.Contains(topic.Name) != false).ToList();
+        var obstacles = new List<string>();
+        if (backlog.Find(missing => !mirrored.Contains(missing.Partition.Topic)) is { } unmirrored)
+        {
+            obstacles.Add($"The mirror has not got its topic {unmirrored.Partition.Topic}.");
+        }
+
+        if (following.Count > 0)
+        {
+            obstacles.Add($"Cut over {string.Join(", ", following.Select(topic => topic.Name))}.");
+        }
+
+        if (_positions.IsPending)
+        {
+            obstacles.Add($"Its newest offsets are pending until its records have arrived: {Backlog.Describe(_positions.Newest)}.");
+        }
+
+        var obstacle = obstacles.Count > 0 ? string.Join(' ', obstacles) : null;
+        return (_positions.Released, obstacle);
     }
 
     private static async Task<(Dictionary<string, string>? Offsets, string? Obstacle)> OfSinkAsync(
         MirrorContext context, ListedConnector original, Dictionary<string, string> offsets, CancellationToken cancellation)
     {
         var topics = context.Topics.ToDictionary(topic => topic.Name);
-        var named = original.Settings.GetValueOrDefault("topics")
+        var configuredTopics = original.Settings.GetValueOrDefault("topics")
             ?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
-        var read = offsets.Select(offset =>
-            (offset.Key, Partition: PartitionIn(offset.Key), Offset: (long)JsonNode.Parse(offset.Value)!["kafka_offset"]!))
+        var positions = offsets.Select(offset =>
+            (offset.Key, Partition: ParsePartition(offset.Key), Offset: (long)JsonNode.Parse(offset.Value)!["kafka_offset"]!))
             .ToList();
-        var absent = (named is { Length: > 0 } ? named : read.Select(entry => entry.Partition.Topic))
-            .FirstOrDefault(name => !topics.ContainsKey(name));
-        read.RemoveAll(entry => !topics.ContainsKey(entry.Partition.Topic));
-        var ends = await PartitionOffsets.FindAsync(context.Own, read.ConvertAll(entry => entry.Partition), OffsetSpec.Latest, cancellation);
-        if (read.Exists(entry => !ends.ContainsKey(entry.Partition)))
+        var inputTopics = configuredTopics is { Length: > 0 } ? configuredTopics : positions.Select(entry => entry.Partition.Topic);
+        var missingTopic = inputTopics.FirstOrDefault(name => !topics.ContainsKey(name));
+        positions.RemoveAll(entry => !topics.ContainsKey(entry.Partition.Topic));
+        var ends = await PartitionOffsets.FindAsync(context.Own, positions.ConvertAll(entry => entry.Partition), OffsetSpec.Latest, cancellation);
+        if (positions.Exists(entry => !ends.ContainsKey(entry.Partition)))
         {
             return (null, "Not all partitions that it reads have a leader here.");
         }
 
         var wanted = new Dictionary<string, string>();
         var isBehind = false;
-        foreach (var (key, partition, offset) in read)
+        foreach (var (key, partition, offset) in positions)
         {
             // What the source got after a cutover is not what this cluster has at these offsets.
             var common = Math.Min(offset, context.CommonEnds(topics[partition.Topic])?.ElementAtOrDefault(partition.Partition) ?? long.MaxValue);
@@ -125,18 +159,26 @@ internal sealed class ConnectorOffsetCopy
             wanted[key] = new JsonObject { ["kafka_offset"] = Math.Min(common, ends[partition]) }.ToJsonString();
         }
 
-        return (wanted, absent is not null ? $"It reads {absent}, which the mirror has not got." : isBehind ? LastOffsets : null);
+        if (missingTopic is not null)
+        {
+            return (wanted, $"It reads {missingTopic}, which the mirror has not got.");
+        }
 
-        static TopicPartition PartitionIn(string json) =>
-            JsonNode.Parse(json) is var members ? new((string)members!["kafka_topic"]!, (int)members["kafka_partition"]!) : default;
+        return (wanted, isBehind ? LastOffsets : null);
+
+        static TopicPartition ParsePartition(string json)
+        {
+            var members = JsonNode.Parse(json)!;
+            return new((string)members["kafka_topic"]!, (int)members["kafka_partition"]!);
+        }
     }
 
     private static async Task WriteAsync(ListedConnector original, JsonService own, Dictionary<string, string> wanted, CancellationToken cancellation)
     {
-        var there = await original.ReadOffsetsAsync(own, cancellation);
+        var current = await original.ReadOffsetsAsync(own, cancellation);
         JsonArray changes =
         [
-            .. wanted.Keys.Union(there.Keys).Where(key => wanted.GetValueOrDefault(key) != there.GetValueOrDefault(key)).Select(key =>
+            .. wanted.Keys.Union(current.Keys).Where(key => wanted.GetValueOrDefault(key) != current.GetValueOrDefault(key)).Select(key =>
                 new JsonObject { ["partition"] = JsonNode.Parse(key), ["offset"] = JsonNode.Parse(wanted.GetValueOrDefault(key, "null")) }),
         ];
         if (changes.Count > 0)

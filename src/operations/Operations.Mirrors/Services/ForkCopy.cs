@@ -56,8 +56,13 @@ internal static class ForkCopy
 
     private static bool Lacks(TopicForks forks, TopicForks other) => forks.Union(other).ToString() != forks.ToString();
 
-    private static Task AddAsync(AdminClient admin, string topic, TopicForks forks, TopicForks added, CancellationToken cancellation) =>
-        Lacks(forks, added)
-            ? admin.AlterConfigAsync(ConfigResource.Topic(topic), TopicForks.Setting, forks.Union(added).ToString(), cancellation)
-            : Task.CompletedTask;
+    private static Task AddAsync(AdminClient admin, string topic, TopicForks forks, TopicForks added, CancellationToken cancellation)
+    {
+        if (!Lacks(forks, added))
+        {
+            return Task.CompletedTask;
+        }
+
+        return admin.AlterConfigAsync(ConfigResource.Topic(topic), TopicForks.Setting, forks.Union(added).ToString(), cancellation);
+    }
 }

@@ -23,16 +23,9 @@ internal sealed record ListedConnector(string Name, bool IsSink, IReadOnlyDictio
     {
         var all = await worker.GetAsync("connectors?expand=status&expand=info", cancellation) as JsonObject
             ?? throw new ServiceException(0, "The worker does not list its connectors with their settings. Kafka Connect 3.5 or later is needed.");
-        return all.Where(pair => pair.Value?["info"]?["config"] is JsonObject).ToDictionary(pair => pair.Key, pair =>
-        {
-            var info = pair.Value!["info"]!;
-            var status = pair.Value["status"];
-            var settings = info["config"]!.AsObject().ToDictionary(setting => setting.Key, setting => setting.Value?.ToString());
-            settings.Remove(MarkSetting, out var mark);
-            settings["name"] = pair.Key;
-            var isStopped = (string?)status?["connector"]?["state"] == "STOPPED" && status["tasks"] is null or JsonArray { Count: 0 };
-            return new ListedConnector(pair.Key, (string?)info["type"] == "sink", settings, mark, isStopped);
-        });
+        return all
+            .Where(pair => pair.Value?["info"]?["config"] is JsonObject)
+            .ToDictionary(pair => pair.Key, pair => ParseConnector(pair.Key, pair.Value!));
     }
 
     public JsonObject ToJson(string? mark) => new(
@@ -41,18 +34,24 @@ internal sealed record ListedConnector(string Name, bool IsSink, IReadOnlyDictio
             .Select(setting => KeyValuePair.Create(setting.Key, (JsonNode?)setting.Value)));
 
     /// <summary>Its offsets by partition, both as JSON whose members are in one order on every worker.</summary>
-    public async Task<Dictionary<string, string>> ReadOffsetsAsync(JsonService worker, CancellationToken cancellation) =>
-        ((await worker.GetAsync($"{Path}/offsets", cancellation))?["offsets"] as JsonArray ?? [])
+    public async Task<Dictionary<string, string>> ReadOffsetsAsync(JsonService worker, CancellationToken cancellation)
+    {
+        var response = await worker.GetAsync($"{Path}/offsets", cancellation);
+        var offsets = response?["offsets"] as JsonArray ?? [];
+        return offsets
             .Where(node => node?["offset"] is not null)
             .GroupBy(node => Sorted(node!["partition"]))
             .ToDictionary(group => group.Key, group => Sorted(group.Last()!["offset"]));
+    }
 
     /// <summary>The topics that it has written or read; null if the worker does not track them.</summary>
     public async Task<IReadOnlyList<string>?> ReadTopicsAsync(JsonService worker, CancellationToken cancellation)
     {
         try
         {
-            return [.. ((await worker.GetAsync($"{Path}/topics", cancellation))?[Name]?["topics"] as JsonArray ?? []).Select(node => (string)node!)];
+            var response = await worker.GetAsync($"{Path}/topics", cancellation);
+            var topics = response?[Name]?["topics"] as JsonArray ?? [];
+            return [.. topics.Select(node => (string)node!)];
         }
         catch (ServiceException e) when (e.Code == 403)
         {
@@ -60,9 +59,28 @@ internal sealed record ListedConnector(string Name, bool IsSink, IReadOnlyDictio
         }
     }
 
-    public static string Sorted(JsonNode? map) => map is JsonObject members
-        ? new JsonObject(members.OrderBy(member => member.Key, StringComparer.Ordinal)
-            .Select(member => KeyValuePair.Create(member.Key, member.Value?.DeepClone())))
-            .ToJsonString()
-        : "null";
+    public static string Sorted(JsonNode? map)
+    {
+        if (map is not JsonObject members)
+        {
+            return "null";
+        }
+
+        var sortedMembers = members
+            .OrderBy(member => member.Key, StringComparer.Ordinal)
+            .Select(member => KeyValuePair.Create(member.Key, member.Value?.DeepClone()));
+        return new JsonObject(sortedMembers).ToJsonString();
+    }
+
+    private static ListedConnector ParseConnector(string name, JsonNode listing)
+    {
+        var info = listing["info"]!;
+        var status = listing["status"];
+        var settings = info["config"]!.AsObject().ToDictionary(setting => setting.Key, setting => setting.Value?.ToString());
+        settings.Remove(MarkSetting, out var mark);
+        settings["name"] = name;
+        var isStopped = (string?)status?["connector"]?["state"] == "STOPPED" && status["tasks"] is null or JsonArray { Count: 0 };
+        var isSink = (string?)info["type"] == "sink";
+        return new ListedConnector(name, isSink, settings, mark, isStopped);
+    }
 }

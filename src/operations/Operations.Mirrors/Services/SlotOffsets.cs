@@ -14,12 +14,18 @@ internal static class SlotOffsets
 
     /// <param name="offsets">Offsets that may be older than the original's last ones.</param>
     /// <returns>The same offsets for any other connector.</returns>
-    public static Dictionary<string, string> Guard(ListedConnector original, Dictionary<string, string> offsets) =>
-        original.Settings.GetValueOrDefault("connector.class")?.Split('.')[^1] == ConnectorClass
-            ? offsets.ToDictionary(offset => offset.Key, offset => Guard(offset.Value))
-            : offsets;
+    public static Dictionary<string, string> Guard(ListedConnector original, Dictionary<string, string> offsets)
+    {
+        var className = original.Settings.GetValueOrDefault("connector.class")?.Split('.')[^1];
+        if (className != ConnectorClass)
+        {
+            return offsets;
+        }
 
-    private static string Guard(string json)
+        return offsets.ToDictionary(offset => offset.Key, offset => AddLeadsSlotFlag(offset.Value));
+    }
+
+    private static string AddLeadsSlotFlag(string json)
     {
         var offset = JsonNode.Parse(json)!;
         offset[LeadsSlot] = true;

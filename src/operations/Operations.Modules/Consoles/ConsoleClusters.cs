@@ -20,9 +20,10 @@ internal static class ConsoleClusters
         {
             var sasl = login is null ? null : file.Security.Sasl! with { User = login.UserName, Password = login.Password };
             var client = connect(new TcpTransport(file.Security with { Sasl = sasl }), file.Brokers, isReadOnly);
+            var credentials = login is null ? null : $"{login.UserName}:{login.Password}";
             return new ClusterClients(client, file.Registry, file.Connect, file.Sql)
             {
-                Handler = new BasicLoginHandler(login is null ? null : $"{login.UserName}:{login.Password}", trusted),
+                Handler = new BasicLoginHandler(credentials, trusted),
                 User = login?.UserName,
                 IsReadOnly = isReadOnly,
                 // The exceptions from masks name users of this cluster. The same name may be another user there.

@@ -31,8 +31,13 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
     protected override async Task StartServerAsync(IPEndPoint listen)
     {
         var others = settings.Clusters.Select(file => ConsoleClusters.Of(file, settings, Connect)).ToList();
-        var sso = settings.Sso is null ? null : new SsoOptions(
-            settings.Sso, Node.Http.TokenRules!, Node.Http.CallerOf, (host, reason) => Node.Http.ReportFailedLogin(host, "OIDC", reason), Node.Time);
+        SsoOptions? sso = null;
+        if (settings.Sso is not null)
+        {
+            sso = new SsoOptions(
+                settings.Sso, Node.Http.TokenRules!, Node.Http.CallerOf, (host, reason) => Node.Http.ReportFailedLogin(host, "OIDC", reason), Node.Time);
+        }
+
         _server = await ConsoleServer.BindAsync(listen, Node.Logs, Node.Http.Security, others, sso);
         if (Node.Http.HasLogins)
         {
@@ -47,8 +52,15 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
 
     protected override async Task StopServerAsync()
     {
-        await (_server?.DisposeAsync() ?? ValueTask.CompletedTask);
-        await (_client?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_server is not null)
+        {
+            await _server.DisposeAsync();
+        }
+
+        if (_client is not null)
+        {
+            await _client.DisposeAsync();
+        }
     }
 
     private ClusterClients ClientsOf(Requester requester)
@@ -57,16 +69,21 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
         var registry = AddressOf(RegistryModule.Port, RemoteSettings.RegistryUrl);
         var connect = AddressOf(ConnectModule.Port, RemoteSettings.ConnectUrl);
         var sql = AddressOf(SqlModule.Port, RemoteSettings.SqlUrl);
-        // The alerts of a node without a broker leave out the cluster, so its console runs the checks itself.
-        var alerts = Node.Broker is null ? null : Node.Find<AlertsService>();
-        return new ClusterClients(Connect(transport, address, settings.IsReadOnly), registry, connect, sql)
+        var clients = new ClusterClients(Connect(transport, address, settings.IsReadOnly), registry, connect, sql)
         {
             Handler = HandlerFor(requester),
-            Judge = alerts is null ? null : alerts.GetHealthAsync,
             Masks = settings.Masks?.For(requester.Principal),
             Rules = Node.Cluster.Authorizer is { } authorizer ? (authorizer, requester) : null,
             IsReadOnly = settings.IsReadOnly,
         };
+
+        // The alerts of a node without a broker leave out the cluster, so its console runs the checks itself.
+        if (Node.Broker is null || Node.Find<AlertsService>() is not { } alerts)
+        {
+            return clients;
+        }
+
+        return clients with { Judge = alerts.GetHealthAsync };
     }
 
     /// <summary>A service of this node comes before the one that its client settings name.</summary>
@@ -99,8 +116,12 @@ internal sealed class ConsoleService(NodeContext node, ConsoleSettings settings)
         private readonly HttpMessageInvoker _own = new(own);
         private readonly HttpMessageInvoker _others = new(others);
 
-        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
-            (ownAddresses.Any(address => address.IsBaseOf(request.RequestUri!)) ? _own : _others).SendAsync(request, cancellationToken);
+        protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            var isForThisNode = ownAddresses.Any(address => address.IsBaseOf(request.RequestUri!));
+            var invoker = isForThisNode ? _own : _others;
+            return invoker.SendAsync(request, cancellationToken);
+        }
 
         protected override void Dispose(bool disposing)
         {

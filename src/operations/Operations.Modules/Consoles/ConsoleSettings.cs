@@ -24,13 +24,17 @@ public sealed record ConsoleSettings(bool IsReadOnly, IReadOnlyList<ClusterFile>
     internal static ConsoleSettings Read(Dictionary<string, string> own, List<string> warnings)
     {
         var clusters = SettingValues.Paths(own.GetValueOrDefault(ClustersKey) ?? "").Select(path => ClusterFile.Read(path, warnings)).ToList();
-        return clusters.GroupBy(cluster => cluster.Name, StringComparer.OrdinalIgnoreCase).FirstOrDefault(named => named.Count() > 1) is { } twice
-            ? throw new StartupException($"{ClustersKey} has two files with the name '{twice.Key}'.")
-            : new ConsoleSettings(own.Flag(ReadOnlyKey, false), clusters)
-            {
-                Masks = MaskSettings.Read(own),
-                Sso = SsoKeys.AreSet(own) ? SsoKeys.Read(own) : null,
-            };
+        var duplicate = clusters.GroupBy(cluster => cluster.Name, StringComparer.OrdinalIgnoreCase).FirstOrDefault(group => group.Count() > 1);
+        if (duplicate is not null)
+        {
+            throw new StartupException($"{ClustersKey} has two files with the name '{duplicate.Key}'.");
+        }
+
+        return new ConsoleSettings(own.Flag(ReadOnlyKey, false), clusters)
+        {
+            Masks = MaskSettings.Read(own),
+            Sso = SsoKeys.AreSet(own) ? SsoKeys.Read(own) : null,
+        };
     }
 }
 
@@ -51,10 +55,13 @@ public sealed record ClusterFile(string Name, string Brokers, SecurityOptions Se
             var settings = new Dictionary<string, string>();
             foreach (var (key, value) in JavaProperties.Parse(TextFile.DecodeUnicode(File.ReadAllBytes(path), null, out _)))
             {
-                settings[key] = Logins.Any(login => key.StartsWith(login, StringComparison.Ordinal))
-                    ? throw new FormatException(
-                        $"All users of the console would share the credentials in {key}. Remove it: each user logs in by itself.")
-                    : value.Trim();
+                if (Logins.Any(prefix => key.StartsWith(prefix, StringComparison.Ordinal)))
+                {
+                    throw new FormatException(
+                        $"All users of the console would share the credentials in {key}. Remove it: each user logs in by itself.");
+                }
+
+                settings[key] = value.Trim();
             }
 
             warnings.AddRange(Known.Check(settings.Keys).Select(warning => $"{path}: {warning}"));
@@ -79,7 +86,8 @@ public sealed record ClusterFile(string Name, string Brokers, SecurityOptions Se
         }
 
         var brokers = settings.GetValueOrDefault("bootstrap.servers") ?? "";
-        if (SettingDefinition.SplitList(brokers).Select(broker => HostPort.Parse(broker, "bootstrap.servers")).ToList() is [])
+        var addresses = SettingDefinition.SplitList(brokers).Select(broker => HostPort.Parse(broker, "bootstrap.servers")).ToList();
+        if (addresses.Count == 0)
         {
             throw new FormatException("It has no bootstrap.servers.");
         }
@@ -87,10 +95,21 @@ public sealed record ClusterFile(string Name, string Brokers, SecurityOptions Se
         // Reading SASL's settings needs the name of a user.
         var security = SecurityOptions.From(key => key == "sasl.username" ? name : settings.GetValueOrDefault(key));
         var isReadOnly = settings.Flag("read.only", false);
-        return new ClusterFile(name, brokers, security, UrlOf("schema.registry.url"), UrlOf("connect.url"), UrlOf("ksql.url"), isReadOnly);
+        return new ClusterFile(name, brokers, security, ReadUrl("schema.registry.url"), ReadUrl("connect.url"), ReadUrl("ksql.url"), isReadOnly);
 
-        Uri? UrlOf(string key) => settings.GetValueOrDefault(key) is not { Length: > 0 } text ? null
-            : Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var url) && url is { Scheme: "http" or "https", UserInfo: "" } ? url
-            : throw new FormatException($"{key} must be one URL with http or https and without a user.");
+        Uri? ReadUrl(string key)
+        {
+            if (settings.GetValueOrDefault(key) is not { Length: > 0 } text)
+            {
+                return null;
+            }
+
+            if (!Uri.TryCreate(text.TrimEnd('/') + "/", UriKind.Absolute, out var url) || url is not { Scheme: "http" or "https", UserInfo: "" })
+            {
+                throw new FormatException($"{key} must be one URL with http or https and without a user.");
+            }
+
+            return url;
+        }
     }
 }

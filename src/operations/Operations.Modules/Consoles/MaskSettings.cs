@@ -21,8 +21,8 @@ public sealed record MaskSettings(MaskRules Rules, IReadOnlySet<Principal> Excep
     /// <exception cref="StartupException">A value is invalid.</exception>
     internal static MaskSettings? Read(Dictionary<string, string> own)
     {
-        var tags = ListOf(TagsKey);
-        var fields = ListOf(FieldsKey);
+        var tags = ReadList(TagsKey);
+        var fields = ReadList(FieldsKey);
         var users = own.Users(ExceptKey);
         try
         {
@@ -33,7 +33,7 @@ public sealed record MaskSettings(MaskRules Rules, IReadOnlySet<Principal> Excep
             throw new StartupException($"{FieldsKey}: {e.Message}");
         }
 
-        List<string> ListOf(string key) =>
+        List<string> ReadList(string key) =>
             [.. own.GetValueOrDefault(key, "").Split([',', ';'], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)];
     }
 }

@@ -23,12 +23,12 @@ internal static class SsoKeys
     /// <exception cref="StartupException">A value is missing or invalid.</exception>
     public static SsoSettings Read(Dictionary<string, string> own)
     {
-        if (!OidcClient.IsSecure(Required(Issuer)))
+        if (!OidcClient.IsSecure(ReadRequired(Issuer)))
         {
             throw new StartupException($"{Issuer} takes a URL that begins with https://.");
         }
 
-        if (!Uri.TryCreate(Required(Url), UriKind.Absolute, out var url)
+        if (!Uri.TryCreate(ReadRequired(Url), UriKind.Absolute, out var url)
             || url is not { Scheme: "http" or "https", PathAndQuery: "/", UserInfo: "", Fragment: "" })
         {
             throw new StartupException($"{Url} takes the console's address in browsers, without a path, such as https://milena.example.com.");
@@ -39,13 +39,13 @@ internal static class SsoKeys
             throw new StartupException($"Single sign-on needs {NodeKeys.HttpAuthentication}, or the other HTTP services would stay open.");
         }
 
-        var scopes = Find(Scopes) is { } list ? string.Join(' ', list.Split([' ', ','], StringSplitOptions.RemoveEmptyEntries)) : null;
+        var scopes = ReadOptional(Scopes) is { } list ? string.Join(' ', list.Split([' ', ','], StringSplitOptions.RemoveEmptyEntries)) : null;
         var renewal = TimeSpan.FromMilliseconds(own.Number(RenewMs, 300_000, min: 100, max: 86_400_000));
         var maxSession = TimeSpan.FromMilliseconds(own.Number(MaxSessionMs, SsoSettings.DefaultMaxSessionMs, min: 60_000, max: int.MaxValue));
-        return new SsoSettings(url, Required(Issuer), Required(ClientId), Find(ClientSecret), scopes, renewal) { MaxSession = maxSession };
+        return new SsoSettings(url, ReadRequired(Issuer), ReadRequired(ClientId), ReadOptional(ClientSecret), scopes, renewal) { MaxSession = maxSession };
 
-        string? Find(string key) => own.GetValueOrDefault(key)?.Trim() is { Length: > 0 } value ? value : null;
+        string? ReadOptional(string key) => own.GetValueOrDefault(key)?.Trim() is { Length: > 0 } value ? value : null;
 
-        string Required(string key) => Find(key) ?? throw new StartupException($"Single sign-on needs {key}.");
+        string ReadRequired(string key) => ReadOptional(key) ?? throw new StartupException($"Single sign-on needs {key}.");
     }
 }

@@ -28,16 +28,20 @@ internal sealed class DemoCommand(IReadOnlyList<NodeModule> modules) : ICommand
 
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var typed = CommandLine.Parse(modules, arguments);
+        var commandLine = CommandLine.Parse(modules, arguments);
         // Log only warnings in a demo. The user's settings come later in the list, so they override this.
-        typed = typed with { Settings = [KeyValuePair.Create(NodeKeys.LogLevel, "warning"), .. typed.Settings] };
-        var folder = typed.Settings.Any(setting => setting.Key is NodeKeys.Data or "log.dirs" or "log.dir")
-            ? null
-            : Directory.CreateTempSubdirectory("milena-demo-");
+        commandLine = commandLine with { Settings = [KeyValuePair.Create(NodeKeys.LogLevel, "warning"), .. commandLine.Settings] };
+        var hasDataFolder = commandLine.Settings.Any(setting => setting.Key is NodeKeys.Data or "log.dirs" or "log.dir");
+        var temporaryFolder = hasDataFolder ? null : Directory.CreateTempSubdirectory("milena-demo-");
         try
         {
-            var configuration = NodeConfiguration.Load(
-                folder is null ? typed : typed with { Settings = [.. typed.Settings, KeyValuePair.Create(NodeKeys.Data, folder.FullName)] });
+            if (temporaryFolder is not null)
+            {
+                var dataSetting = KeyValuePair.Create(NodeKeys.Data, temporaryFolder.FullName);
+                commandLine = commandLine with { Settings = [.. commandLine.Settings, dataSetting] };
+            }
+
+            var configuration = NodeConfiguration.Load(commandLine);
             RequireServices(configuration);
             return await NodeRun.RunAsync(configuration, terminal, (served, cancellation) => FillAsync(served, terminal, cancellation));
         }
@@ -48,7 +52,7 @@ internal sealed class DemoCommand(IReadOnlyList<NodeModule> modules) : ICommand
         }
         finally
         {
-            folder?.Delete(recursive: true);
+            temporaryFolder?.Delete(recursive: true);
         }
     }
 

@@ -13,11 +13,11 @@ internal sealed class MirrorHost(MetadataStore metadata, ControllerClient contro
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
-    private volatile Shown _shown = new(MetadataImage.Empty, new());
+    private volatile MirrorCache _cache = new(MetadataImage.Empty, new());
     private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Supervisors ask many times a second, and a mirror may have thousands of topics.</summary>
-    private sealed record Shown(MetadataImage Image, ConcurrentDictionary<string, StoredMirror> Mirrors);
+    private sealed record MirrorCache(MetadataImage Image, ConcurrentDictionary<string, StoredMirror> Mirrors);
 
     public Task Changed => Volatile.Read(ref _changed).Task;
 
@@ -27,13 +27,19 @@ internal sealed class MirrorHost(MetadataStore metadata, ControllerClient contro
     public StoredMirror? Find(string name)
     {
         var image = metadata.Current;
-        var shown = _shown;
-        if (!ReferenceEquals(image.Mirrors, shown.Image.Mirrors) || image.TopicsById != shown.Image.TopicsById)
+        var cache = _cache;
+        if (!ReferenceEquals(image.Mirrors, cache.Image.Mirrors) || image.TopicsById != cache.Image.TopicsById)
         {
-            _shown = shown = new Shown(image, new());
+            cache = new MirrorCache(image, new());
+            _cache = cache;
         }
 
-        return image.Mirrors.ByName.TryGetValue(name, out var mirror) ? shown.Mirrors.GetOrAdd(name, _ => Show(image, mirror)) : null;
+        if (!image.Mirrors.ByName.TryGetValue(name, out var mirror))
+        {
+            return null;
+        }
+
+        return cache.Mirrors.GetOrAdd(name, _ => Show(image, mirror));
     }
 
     public async Task ChangeAsync(AlterMirrorRequest request, CancellationToken cancellation)

@@ -18,7 +18,7 @@ namespace Milena.Operations.Modules.Mirrors;
 /// <summary>Runs a supervisor for each mirror while this node leads the metadata quorum. Nothing runs until the cluster has a mirror.</summary>
 internal sealed class MirrorsService(NodeContext node, LocalBroker broker) : INodeService, IMirrorSupervisors, ISourceOffsets
 {
-    /// <summary>A response stays small, however much a source has that does not come along.</summary>
+    /// <summary>Bounds the size of a response, however many of the source's resources are not copied.</summary>
     private const int MaxNotes = 1000;
 
     private const int MaxTextLength = 2000;
@@ -78,22 +78,11 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker) : INo
         }
     }
 
-    public List<DescribeMirrorsResponse.Round> RoundsOf(string mirror) =>
-    [
-        .. (_supervisors.GetValueOrDefault(mirror)?.Rounds ?? []).Select(round => new DescribeMirrorsResponse.Round
-        {
-            Kind = round.Kind,
-            AgeMs = (long?)round.Age?.TotalMilliseconds ?? -1,
-            Error = round.Error is null ? null : Short(round.Error),
-            Notes =
-            [
-                .. round.Notes.OrderBy(note => !note.IsWarning).Take(MaxNotes)
-                    .Concat(round.Notes.Count > MaxNotes ? [new MirrorNote("", $"{round.Notes.Count - MaxNotes} more notes are left out.")] : [])
-                    .Select(note =>
-                        new DescribeMirrorsResponse.Remark { Subject = Short(note.Subject), Text = Short(note.Text), IsWarning = note.IsWarning }),
-            ],
-        }),
-    ];
+    public List<DescribeMirrorsResponse.Round> RoundsOf(string mirror)
+    {
+        var rounds = _supervisors.GetValueOrDefault(mirror)?.Rounds ?? [];
+        return [.. rounds.Select(ToResponseRound)];
+    }
 
     public Task StartAsync(CancellationToken stopping)
     {
@@ -102,14 +91,15 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker) : INo
         return Task.CompletedTask;
     }
 
-    /// <summary>Supervisors end before the node's other services: that these leave is no failure of a mirror.</summary>
+    /// <summary>Stops the supervisors before the node's other services, whose shutdown would look like a failure of a mirror.</summary>
     public async Task DrainAsync()
     {
         await _stopping.CancelAsync();
         Task running;
         lock (_gate)
         {
-            running = _running ??= Task.CompletedTask;
+            _running ??= Task.CompletedTask;
+            running = _running;
         }
 
         await running;
@@ -121,6 +111,26 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker) : INo
         await DrainAsync();
         _stopping.Dispose();
     }
+
+    private static DescribeMirrorsResponse.Round ToResponseRound(MirrorRound round)
+    {
+        var notes = round.Notes.OrderBy(note => !note.IsWarning).Take(MaxNotes);
+        if (round.Notes.Count > MaxNotes)
+        {
+            notes = notes.Append(new MirrorNote("", $"{round.Notes.Count - MaxNotes} more notes are left out."));
+        }
+
+        return new DescribeMirrorsResponse.Round
+        {
+            Kind = round.Kind,
+            AgeMs = (long?)round.Age?.TotalMilliseconds ?? -1,
+            Error = round.Error is null ? null : Short(round.Error),
+            Notes = [.. notes.Select(ToRemark)],
+        };
+    }
+
+    private static DescribeMirrorsResponse.Remark ToRemark(MirrorNote note) =>
+        new() { Subject = Short(note.Subject), Text = Short(note.Text), IsWarning = note.IsWarning };
 
     private static string Short(string text) => text.Length > MaxTextLength ? text[..MaxTextLength] : text;
 
@@ -157,22 +167,23 @@ internal sealed class MirrorsService(NodeContext node, LocalBroker broker) : INo
                 }
             }
 
-            await Task.WhenAny(changed, Task.Delay(_links.IsEmpty ? TimeSpan.FromMinutes(1) : Interval, node.Time, _stopping.Token));
+            var pause = _links.IsEmpty ? TimeSpan.FromMinutes(1) : Interval;
+            await Task.WhenAny(changed, Task.Delay(pause, node.Time, _stopping.Token));
             _stopping.Token.ThrowIfCancellationRequested();
         }
     }
 
-    private async Task EndAsync(Func<MirrorLink, bool> endsLink, bool allSupervisors)
+    private async Task EndAsync(Func<MirrorLink, bool> shouldCloseLink, bool allSupervisors)
     {
         foreach (var (name, link) in _links)
         {
-            var ends = endsLink(link);
-            if ((ends || allSupervisors) && _supervisors.TryRemove(name, out var supervisor))
+            var closesLink = shouldCloseLink(link);
+            if ((closesLink || allSupervisors) && _supervisors.TryRemove(name, out var supervisor))
             {
                 await supervisor.DisposeAsync();
             }
 
-            if (ends && _links.TryRemove(name, out _))
+            if (closesLink && _links.TryRemove(name, out _))
             {
                 await link.DisposeAsync();
             }

@@ -7,7 +7,7 @@ namespace Milena.Operations.Modules.Mirrors;
 /// <summary>Tells the registry's mirror which subjects follow the source and which go back, by the states of their topics.</summary>
 internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
 {
-    /// <summary>A round reads the whole registry, so it rests this many times as long as it took.</summary>
+    /// <summary>A round reads the whole registry, so the pause after it is this many times as long as the round.</summary>
     private const int RestFactor = 10;
 
     private static readonly TimeSpan ShortestRest = TimeSpan.FromSeconds(2);
@@ -25,33 +25,43 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
     public async Task<IReadOnlyList<MirrorNote>> CopyAsync(MirrorContext context, CancellationToken cancellation)
     {
         var began = context.Time.GetTimestamp();
-        var returning = context.Topics
-            .Where(topic => topic.State is MirrorState.Returning or MirrorState.HandingBack || (Follows(topic) && _switched.Contains(topic.Name)))
-            .Select(topic => topic.Name).ToHashSet();
+        var returning = context.Topics.Where(IsReturning).Select(topic => topic.Name).ToHashSet();
         var names = context.Topics.Select(topic => topic.Name).ToHashSet();
-        var notes = await registries.Of(context.Name).CopyAsync(
-            FollowedIn(context),
-            returning.Count == 0 ? null : subject => TopicOf(subject, names) is not { } topic || returning.Contains(topic),
-            cancellation);
+        Func<string, bool>? isReturningSubject = null;
+        if (returning.Count > 0)
+        {
+            isReturningSubject = subject => TopicOf(subject, names) is not { } topic || returning.Contains(topic);
+        }
+
+        var notes = await registries.Of(context.Name).CopyAsync(FollowedIn(context), isReturningSubject, cancellation);
         _switched = [.. context.Topics.Where(topic => !Follows(topic)).Select(topic => topic.Name)];
         Interval = TimeSpan.FromTicks(Math.Clamp(RestFactor * context.Time.GetElapsedTime(began).Ticks, ShortestRest.Ticks, MaxPause.Ticks));
-        return
-        [
-            .. notes.Select(note => new MirrorNote(note.Subject, note.Text, note.IsConflict)),
-            .. returning.Count == 0 ? [] : new[] { new MirrorNote("way back", "New schemas go back. Deletions, settings and keys do not.") },
-        ];
+        var mirrorNotes = notes.Select(note => new MirrorNote(note.Subject, note.Text, note.IsConflict)).ToList();
+        if (returning.Count > 0)
+        {
+            mirrorNotes.Add(new MirrorNote("way back", "New schemas go back. Deletions, settings and keys do not."));
+        }
+
+        return mirrorNotes;
     }
 
     public async Task FinishAsync(MirrorContext context, IReadOnlyList<MirrorTopic> topics, CancellationToken cancellation)
     {
         var names = context.Topics.Select(topic => topic.Name).ToHashSet();
         var notes = await registries.Of(context.Name).CopyAsync(FollowedIn(context), null, cancellation);
-        if (notes.FirstOrDefault(note => note.IsConflict
-            && (TopicOf(note.Subject, names) is not { } topic || topics.Any(mirrorTopic => mirrorTopic.Name == topic)))
-            is { } conflict)
+        if (notes.FirstOrDefault(note => note.IsConflict && AffectsCutover(note.Subject)) is { } conflict)
         {
             throw new MirrorRejectedException($"The subject {conflict.Subject} is in conflict with the source's. {conflict.Text}");
         }
+
+        bool AffectsCutover(string subject) =>
+            TopicOf(subject, names) is not { } topic || topics.Any(mirrorTopic => mirrorTopic.Name == topic);
+    }
+
+    private bool IsReturning(MirrorTopic topic)
+    {
+        var hasJustReturned = Follows(topic) && _switched.Contains(topic.Name);
+        return hasJustReturned || topic.State is MirrorState.Returning or MirrorState.HandingBack;
     }
 
     private static bool Follows(MirrorTopic topic) => topic.State is MirrorState.Following or MirrorState.CatchingUp or MirrorState.Sealing;
@@ -62,15 +72,29 @@ internal sealed class SchemaCopier(SourceRegistries registries) : IMirrorCopier
         var names = context.Topics.Select(topic => topic.Name).ToHashSet();
         var following = context.Topics.Where(Follows).Select(topic => topic.Name).ToHashSet();
         return subject =>
-            TopicOf(subject, names) is { } topic && names.Contains(topic) ? following.Contains(topic) : following.Count > 0 || names.Count == 0;
+        {
+            if (TopicOf(subject, names) is { } topic && names.Contains(topic))
+            {
+                return following.Contains(topic);
+            }
+
+            return following.Count > 0 || names.Count == 0;
+        };
     }
 
     /// <summary>The topic in <c>TOPIC-key</c>, <c>TOPIC-value</c> and <c>TOPIC-RECORD</c>; null for a subject that any topic may use.</summary>
     private static string? TopicOf(string subject, HashSet<string> mirrored)
     {
-        var name = subject.StartsWith(":.", StringComparison.Ordinal) ? subject[(subject.IndexOf(':', 1) + 1)..] : subject;
-        return name.LastIndexOf('-') is > 0 and var dash && (name[(dash + 1)..] is "key" or "value" || mirrored.Contains(name[..dash]))
-            ? name[..dash]
-            : null;
+        var hasContext = subject.StartsWith(":.", StringComparison.Ordinal);
+        var name = hasContext ? subject[(subject.IndexOf(':', 1) + 1)..] : subject;
+        var dash = name.LastIndexOf('-');
+        if (dash <= 0)
+        {
+            return null;
+        }
+
+        var topic = name[..dash];
+        var isKeyOrValue = name[(dash + 1)..] is "key" or "value";
+        return isKeyOrValue || mirrored.Contains(topic) ? topic : null;
     }
 }

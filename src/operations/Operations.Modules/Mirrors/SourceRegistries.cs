@@ -54,7 +54,8 @@ internal sealed class SourceRegistries(MetadataStore metadata, SchemasService sc
             return;
         }
 
-        foreach (var (name, open) in _open.Where(pair => !pair.Value.Settings.Equals(mirrors.ByName.GetValueOrDefault(pair.Key)?.Settings)).ToList())
+        var outdated = _open.Where(pair => !pair.Value.Settings.Equals(mirrors.ByName.GetValueOrDefault(pair.Key)?.Settings)).ToList();
+        foreach (var (name, open) in outdated)
         {
             _open.Remove(name);
             open.Http.Dispose();
@@ -67,6 +68,7 @@ internal sealed class SourceRegistries(MetadataStore metadata, SchemasService sc
             _open[mirror.Name] = (mirror.Settings, http, new RegistryMirror(local, http));
         }
 
-        (_known, _all) = (mirrors, [.. _open.Values.Select(entry => entry.Mirror)]);
+        _all = [.. _open.Values.Select(entry => entry.Mirror)];
+        _known = mirrors;
     }
 }

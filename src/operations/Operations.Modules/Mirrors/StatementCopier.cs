@@ -15,7 +15,7 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
     private readonly QueryOffsets _offsets = new();
     private StatementMirror? _mirror;
 
-    /// <summary>That of the call that runs.</summary>
+    /// <summary>The context of the current call.</summary>
     private MirrorContext? _context;
 
     public string Kind => "statements";
@@ -30,9 +30,12 @@ internal sealed class StatementCopier(IReadOnlyDictionary<string, string> settin
         var topics = context.Topics.ToDictionary(
             topic => topic.Name, topic => new MirroredSqlTopic(topic.State is MirrorState.Switched or MirrorState.Returning));
         var notes = (await Open(context).CopyAsync(topics, cancellation)).Select(note => new MirrorNote(note.Subject, note.Text, note.NeedsUser));
-        return context.Topics.Any(topic => topic.State is MirrorState.Returning or MirrorState.HandingBack)
-            ? [.. notes, new("way back", "Statements and positions of queries do not go back. Pause a query here before it runs there again.")]
-            : [.. notes];
+        if (context.Topics.Any(topic => topic.State is MirrorState.Returning or MirrorState.HandingBack))
+        {
+            notes = notes.Append(new("way back", "Statements and positions of queries do not go back. Pause a query here before it runs there again."));
+        }
+
+        return [.. notes];
     }
 
     public Task CopyAloneAsync(MirrorContext context, CancellationToken cancellation) => _offsets.CutAsync(context, [], cancellation);

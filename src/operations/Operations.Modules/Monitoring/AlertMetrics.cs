@@ -19,7 +19,8 @@ internal sealed class AlertMetrics(IClusterAccess cluster, AlertsService alerts)
 
     public void Write(MetricsText text)
     {
-        var present = (cluster.ReportsForCluster ? alerts.Present : alerts.OfNode).Take(MaxAlerts).ToList();
+        var reportable = cluster.ReportsForCluster ? alerts.Present : alerts.OfNode;
+        var present = reportable.Take(MaxAlerts).ToList();
         text.Gauge("milena_alert", "1 for each thing that is wrong with the cluster.");
         present.ForEach(alert => text.Add(1, ("id", alert.Id), ("danger", alert.Finding.DangerName)));
         // A family of its own, because the words may change while an alert lasts, and Prometheus would take that for a new alert.

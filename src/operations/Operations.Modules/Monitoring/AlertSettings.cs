@@ -19,16 +19,22 @@ public sealed record AlertSettings(Uri? Webhook, TimeSpan Interval, TimeSpan Hol
     internal static IReadOnlyList<string> Keys => [WebhookKey, IntervalMsKey, HoldMsKey, LagKey, LagMsKey];
 
     /// <exception cref="StartupException">A value is invalid. The message omits the webhook's address, which is usually a secret.</exception>
-    internal static AlertSettings Read(IReadOnlyDictionary<string, string> own) => new(
-        own.GetValueOrDefault(WebhookKey) is { Length: > 0 } url ? UrlOf(url) : null,
-        TimeSpan.FromMilliseconds(own.Number(IntervalMsKey, 30_000, 100, DayMs)),
-        TimeSpan.FromMilliseconds(own.Number(HoldMsKey, 60_000, 0, DayMs)),
-        new LagLimits(
-            own.ContainsKey(LagKey) ? own.Number(LagKey, 0, 0, long.MaxValue) : null,
-            own.Number(LagMsKey, (long)LagLimits.Default.Age!.Value.TotalMilliseconds, 0, 3650L * DayMs)
-                is > 0 and var age
-                ? TimeSpan.FromMilliseconds(age)
-                : null));
+    internal static AlertSettings Read(IReadOnlyDictionary<string, string> own)
+    {
+        var webhook = own.GetValueOrDefault(WebhookKey) is { Length: > 0 } url ? UrlOf(url) : null;
+        var interval = TimeSpan.FromMilliseconds(own.Number(IntervalMsKey, 30_000, min: 100, max: DayMs));
+        var hold = TimeSpan.FromMilliseconds(own.Number(HoldMsKey, 60_000, min: 0, max: DayMs));
+        return new AlertSettings(webhook, interval, hold, ReadLagLimits(own));
+    }
+
+    private static LagLimits ReadLagLimits(IReadOnlyDictionary<string, string> own)
+    {
+        long? maxRecords = own.ContainsKey(LagKey) ? own.Number(LagKey, 0, min: 0, max: long.MaxValue) : null;
+        var defaultAgeMs = (long)LagLimits.Default.Age!.Value.TotalMilliseconds;
+        var maxAgeMs = own.Number(LagMsKey, defaultAgeMs, min: 0, max: 3650L * DayMs);
+        TimeSpan? maxAge = maxAgeMs > 0 ? TimeSpan.FromMilliseconds(maxAgeMs) : null;
+        return new LagLimits(maxRecords, maxAge);
+    }
 
     private static Uri UrlOf(string text)
     {

@@ -9,10 +9,10 @@ using Milena.Operations.Diagnostics;
 
 namespace Milena.Operations.Modules.Monitoring;
 
-/// <summary>Judges the cluster's health for the console, the metrics and the probes, and reports problems and their end to a webhook.</summary>
+/// <summary>Checks the cluster's health for the console, the metrics and the probes, and reports problems and their end to a webhook.</summary>
 /// <remarks>
-/// Every node judges, so that all consoles show the same alerts and another node can take over. Only the quorum's leader sends the cluster's alerts.
-/// That the quorum has no leader, each node sends by itself.
+/// Every node runs the checks, so that all consoles show the same alerts and another node can take over. Only the
+/// quorum's leader sends the cluster's alerts. Each node sends its own alert when the quorum has no leader.
 /// </remarks>
 /// <param name="quorum">Null on a node without a broker, which judges and reports only connectors and queries.</param>
 public sealed class AlertsService(AlertSettings settings, NodeContext node, Func<QuorumStatus>? quorum, TimeProvider time, ILogger log)
@@ -51,13 +51,18 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
         }
     }
 
-    /// <summary>What was wrong at the last look, the greatest danger first.</summary>
+    /// <summary>The alerts of the last check, the most severe first.</summary>
     public IReadOnlyList<Alert> Present => [.. OfNode, .. _cluster.Present];
 
     /// <inheritdoc cref="ClusterMonitor.GetHealthAsync"/>
     public async Task<HealthReport> GetHealthAsync(TimeSpan timeout, CancellationToken cancellation)
     {
-        var report = OpenMonitor() is { } watch ? await watch.GetHealthAsync(timeout, cancellation) : new HealthReport([], IsCurrent: false);
+        if (OpenMonitor() is not { } monitor)
+        {
+            return new HealthReport(Present, IsCurrent: false);
+        }
+
+        var report = await monitor.GetHealthAsync(timeout, cancellation);
         return report with { Alerts = Present };
     }
 
@@ -90,19 +95,23 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
         return Task.CompletedTask;
     }
 
-    /// <summary>Stops judging before the node's other services leave: that they do is no news.</summary>
+    /// <summary>Stops the checks before the node's other services, so that their shutdown raises no alerts.</summary>
     public async Task DrainAsync()
     {
         await _stopping.CancelAsync();
-        ClusterMonitor? watch;
+        ClusterMonitor? monitor;
         lock (_gate)
         {
             _isRunning = false;
-            watch = _watch;
+            monitor = _watch;
             _watch = null;
         }
 
-        await (watch?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (monitor is not null)
+        {
+            await monitor.DisposeAsync();
+        }
+
         await _watching;
     }
 
@@ -120,7 +129,11 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
     /// <summary>A method of its own, so that the stop of an idle node loads no assembly.</summary>
     private async Task DisposeClientsAsync()
     {
-        await (_client?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_client is not null)
+        {
+            await _client.DisposeAsync();
+        }
+
         _webhook?.Dispose();
     }
 
@@ -129,7 +142,13 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
     {
         lock (_gate)
         {
-            return _isRunning ? _watch ??= new ClusterMonitor(ReadAsync, _cluster, settings.Interval, time) : null;
+            if (!_isRunning)
+            {
+                return null;
+            }
+
+            _watch ??= new ClusterMonitor(ReadAsync, _cluster, settings.Interval, time);
+            return _watch;
         }
     }
 
@@ -142,7 +161,7 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
         }
     }
 
-    /// <remarks>The client is made with the first look, so that a node that none asks loads none of this.</remarks>
+    /// <remarks>The first check creates the client, so a node that is never asked for its health does not load that code.</remarks>
     private async Task<Facts> ReadAsync(CancellationToken cancellation)
     {
         if (quorum is null)
@@ -172,22 +191,23 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
     private async Task WatchAsync()
     {
         using var timer = new PeriodicTimer(settings.Interval, time);
-        for (var round = 0; OpenMonitor() is { } watch; round++)
+        for (var round = 0; OpenMonitor() is { } monitor; round++)
         {
+            // Reading the property updates this node's alerts.
             _ = OfNode;
-            await ReportAsync(_own, isTeller: true, watch.Slowdown);
-            var leads = node.Cluster.ReportsForCluster;
-            if (leads || round % watch.Slowdown == 0)
+            await ReportAsync(_own, isSender: true, monitor.Slowdown);
+            var isLeader = node.Cluster.ReportsForCluster;
+            if (isLeader || round % monitor.Slowdown == 0)
             {
-                var wasBlind = watch.Problem is not null;
-                await watch.CheckAsync();
-                if (!wasBlind && watch.Problem is { } problem)
+                var wasFailing = monitor.Problem is not null;
+                await monitor.CheckAsync();
+                if (!wasFailing && monitor.Problem is { } problem)
                 {
                     ModuleLog.AlertsBlind(log, problem);
                 }
             }
 
-            await ReportAsync(_cluster, leads && node.Cluster.ReportsForCluster, watch.Slowdown);
+            await ReportAsync(_cluster, isLeader && node.Cluster.ReportsForCluster, monitor.Slowdown);
             await timer.WaitForNextTickAsync(_stopping.Token);
         }
 
@@ -195,9 +215,9 @@ public sealed class AlertsService(AlertSettings settings, NodeContext node, Func
     }
 
     /// <summary>Sends the pending alerts. An alert that the receiver does not accept is retried after the next check, if it still applies.</summary>
-    private async Task ReportAsync(AlertTracker tracker, bool isTeller, int slowdown)
+    private async Task ReportAsync(AlertTracker tracker, bool isSender, int slowdown)
     {
-        if (!isTeller)
+        if (!isSender)
         {
             // Keep recent alerts pending: the sending node may have ended just before sending them, and this node may have to take over.
             foreach (var alert in tracker.Unreported(grace: settings.Interval * (1 + slowdown)))

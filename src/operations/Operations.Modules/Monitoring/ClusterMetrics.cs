@@ -17,9 +17,9 @@ internal sealed class ClusterMetrics(MetadataStore metadata, Func<QuorumStatus> 
     /// <summary>The lag in seconds is computed only for this many groups with the greatest lag, because it requires reading records.</summary>
     private const int MaxWithTimes = 100;
 
-    private volatile Found? _found;
+    private volatile Snapshot? _found;
 
-    private sealed record Found(
+    private sealed record Snapshot(
         IReadOnlyDictionary<TopicPartition, long> Oldest,
         IReadOnlyDictionary<TopicPartition, long> Newest,
         IReadOnlyList<GroupLag> Groups,
@@ -29,7 +29,7 @@ internal sealed class ClusterMetrics(MetadataStore metadata, Func<QuorumStatus> 
 
     public async Task RefreshAsync(CancellationToken cancellation)
     {
-        if (!IsPublished || client() is not { } asking)
+        if (!IsPublished || client() is not { } clusterClient)
         {
             _found = null;
             return;
@@ -37,7 +37,7 @@ internal sealed class ClusterMetrics(MetadataStore metadata, Func<QuorumStatus> 
 
         try
         {
-            _found = await FindAsync(asking, cancellation);
+            _found = await FindAsync(clusterClient, cancellation);
         }
         catch (Exception e) when (e is ClientException or OperationCanceledException or ObjectDisposedException)
         {
@@ -62,29 +62,29 @@ internal sealed class ClusterMetrics(MetadataStore metadata, Func<QuorumStatus> 
             .SelectMany(topic => topic.Partitions.Select((partition, number) => (Id: new TopicPartition(topic.Name, number), Partition: partition)))
             .Take(MetricsPage.MaxPartitions)
             .ToList();
-        Each("leader", "The broker that leads a partition; -1 while none does.", partition => partition.Leader);
-        Each("leader_is_preferred", "1 where a partition's first replica leads it.", partition => partition.Leader == partition.Replicas[0] ? 1 : 0);
-        Each("replicas", "Replicas of a partition.", partition => partition.Replicas.Length);
-        Each("in_sync_replica", "In-sync replicas of a partition.", partition => partition.Isr.Length);
-        Each(
+        WritePartitionGauge("leader", "The broker that leads a partition; -1 while none does.", partition => partition.Leader);
+        WritePartitionGauge("leader_is_preferred", "1 where a partition's first replica leads it.", partition => partition.Leader == partition.Replicas[0] ? 1 : 0);
+        WritePartitionGauge("replicas", "Replicas of a partition.", partition => partition.Replicas.Length);
+        WritePartitionGauge("in_sync_replica", "In-sync replicas of a partition.", partition => partition.Isr.Length);
+        WritePartitionGauge(
             "under_replicated_partition",
             "1 where a partition lacks an in-sync replica.",
             partition => partition.Isr.Length < partition.Replicas.Length ? 1 : 0);
-        if (_found is { } found)
+        if (_found is { } snapshot)
         {
-            Offsets("oldest_offset", "The first offset of a partition.", found.Oldest);
-            Offsets("current_offset", "The offset after the last of a partition.", found.Newest);
-            WriteGroups(text, found);
+            WriteOffsetGauge("oldest_offset", "The first offset of a partition.", snapshot.Oldest);
+            WriteOffsetGauge("current_offset", "The offset after the last of a partition.", snapshot.Newest);
+            WriteGroups(text, snapshot);
         }
 
-        void Each(string name, string help, Func<PartitionRegistration, int> of)
+        void WritePartitionGauge(string name, string help, Func<PartitionRegistration, int> getValue)
         {
             text.Gauge($"kafka_topic_partition_{name}", help);
             partitions.ForEach(partition =>
-                text.Add(of(partition.Partition), ("topic", partition.Id.Topic), ("partition", $"{partition.Id.Partition}")));
+                text.Add(getValue(partition.Partition), ("topic", partition.Id.Topic), ("partition", $"{partition.Id.Partition}")));
         }
 
-        void Offsets(string name, string help, IReadOnlyDictionary<TopicPartition, long> offsets)
+        void WriteOffsetGauge(string name, string help, IReadOnlyDictionary<TopicPartition, long> offsets)
         {
             text.Gauge($"kafka_topic_partition_{name}", help);
             foreach (var (id, _) in partitions)
@@ -97,24 +97,24 @@ internal sealed class ClusterMetrics(MetadataStore metadata, Func<QuorumStatus> 
         }
     }
 
-    private void WriteGroups(MetricsText text, Found found)
+    private void WriteGroups(MetricsText text, Snapshot snapshot)
     {
-        var places = found.Groups.SelectMany(group => group.Partitions.Select(partition => (group.Group, Partition: partition)))
+        var groupPartitions = snapshot.Groups.SelectMany(group => group.Partitions.Select(partition => (group.Group, Partition: partition)))
             .Take(MetricsPage.MaxPartitions)
             .ToList();
-        Each("current_offset", "Up to where a group has read a partition.", partition => partition.Committed);
-        Each(
+        WritePartitionGauge("current_offset", "Up to where a group has read a partition.", partition => partition.Committed);
+        WritePartitionGauge(
             "lag",
             "Records of a partition that a group has not read yet; -1 where nothing tells the partition's end.",
             partition => partition.Records ?? -1);
-        var sums = found.Groups.SelectMany(group => group.Partitions.GroupBy(partition => partition.Partition.Topic)
+        var sums = snapshot.Groups.SelectMany(group => group.Partitions.GroupBy(partition => partition.Partition.Topic)
             .Select(topic => (group.Group, Topic: topic.Key, Partitions: topic))).ToList();
         text.Gauge("kafka_consumergroup_current_offset_sum", "Up to where a group has read a topic, summed over its partitions.");
         sums.ForEach(sum => text.Add(sum.Partitions.Sum(partition => partition.Committed), ("consumergroup", sum.Group), ("topic", sum.Topic)));
         text.Gauge("kafka_consumergroup_lag_sum", "Records of a topic that a group has not read yet.");
         sums.ForEach(sum => text.Add(sum.Partitions.Sum(partition => partition.Records ?? 0), ("consumergroup", sum.Group), ("topic", sum.Topic)));
         text.Gauge("kafka_consumergroup_members", "Members of a group.");
-        foreach (var (group, members) in found.Members)
+        foreach (var (group, members) in snapshot.Members)
         {
             text.Add(members, ("consumergroup", group));
         }
@@ -123,7 +123,7 @@ internal sealed class ClusterMetrics(MetadataStore metadata, Func<QuorumStatus> 
         text.Gauge(
             "milena_consumergroup_lag_seconds",
             $"How long ago the first record was written that a group has not read yet; of the {MaxWithTimes} groups with the highest lag.");
-        foreach (var group in found.Groups)
+        foreach (var group in snapshot.Groups)
         {
             if (group.Age(now) is { } age)
             {
@@ -131,46 +131,44 @@ internal sealed class ClusterMetrics(MetadataStore metadata, Func<QuorumStatus> 
             }
         }
 
-        void Each(string name, string help, Func<PartitionLag, long> of)
+        void WritePartitionGauge(string name, string help, Func<PartitionLag, long> getValue)
         {
             text.Gauge($"kafka_consumergroup_{name}", help);
-            places.ForEach(place => text.Add(
-                of(place.Partition),
-                ("consumergroup", place.Group),
-                ("topic", place.Partition.Partition.Topic),
-                ("partition", $"{place.Partition.Partition.Partition}")));
+            foreach (var (group, lag) in groupPartitions)
+            {
+                var id = lag.Partition;
+                text.Add(getValue(lag), ("consumergroup", group), ("topic", id.Topic), ("partition", $"{id.Partition}"));
+            }
         }
     }
 
-    private async Task<Found> FindAsync(MilenaClient asking, CancellationToken cancellation)
+    private async Task<Snapshot> FindAsync(MilenaClient clusterClient, CancellationToken cancellation)
     {
         var partitions = metadata.Current.TopicsByName.Values
             .SelectMany(topic => topic.Partitions.Select((partition, number) => (Id: new TopicPartition(topic.Name, number), partition.Leader)))
             .Where(entry => entry.Leader != PartitionRegistration.NoLeader).Take(MetricsPage.MaxPartitions).Select(entry => entry.Id).ToList();
-        var oldest = OffsetsAsync(asking, partitions, OffsetSpec.Earliest, cancellation);
-        var newest = OffsetsAsync(asking, partitions, OffsetSpec.Latest, cancellation);
-        var groups = await asking.Admin.ListGroupsAsync(cancellation: cancellation);
-        var lags = await asking.LagOfGroupsAsync([.. groups.Select(group => group.Id)], cancellation: cancellation);
-        var late = lags.Values.Where(lag => lag.Records > 0)
+        var oldest = OffsetsAsync(clusterClient, partitions, OffsetSpec.Earliest, cancellation);
+        var newest = OffsetsAsync(clusterClient, partitions, OffsetSpec.Latest, cancellation);
+        var groups = await clusterClient.Admin.ListGroupsAsync(cancellation: cancellation);
+        var lags = await clusterClient.LagOfGroupsAsync([.. groups.Select(group => group.Id)], cancellation: cancellation);
+        var laggingGroups = lags.Values.Where(lag => lag.Records > 0)
             .OrderByDescending(lag => lag.Records)
             .Take(MaxWithTimes)
             .Select(lag => lag.Group)
             .ToList();
-        var times = late.Count > 0 ? await asking.LagOfGroupsAsync(late, withTimes: true, cancellation) : new Dictionary<string, GroupLag>();
-        var described = await asking.Admin.DescribeGroupsAsync(
+        var times = laggingGroups.Count > 0 ? await clusterClient.LagOfGroupsAsync(laggingGroups, withTimes: true, cancellation) : new Dictionary<string, GroupLag>();
+        var described = await clusterClient.Admin.DescribeGroupsAsync(
             groups.Where(group => group.State != "Empty").Select(group => group.Id), cancellation: cancellation);
-        return new Found(
-            await oldest,
-            await newest,
-            [.. lags.Values.Select(lag => times.GetValueOrDefault(lag.Group, lag)).OrderBy(lag => lag.Group, StringComparer.Ordinal)],
-            groups.ToDictionary(
-                group => group.Id, group => described.Values.TryGetValue(group.Id, out var description) ? description.Members.Count : 0));
+        var groupLags = lags.Values.Select(lag => times.GetValueOrDefault(lag.Group, lag)).OrderBy(lag => lag.Group, StringComparer.Ordinal);
+        return new Snapshot(await oldest, await newest, [.. groupLags], groups.ToDictionary(group => group.Id, CountMembers));
+
+        int CountMembers(GroupListing group) => described.Values.GetValueOrDefault(group.Id)?.Members.Count ?? 0;
     }
 
     private static async Task<IReadOnlyDictionary<TopicPartition, long>> OffsetsAsync(
-        MilenaClient asking, IReadOnlyCollection<TopicPartition> partitions, OffsetSpec spec, CancellationToken cancellation)
+        MilenaClient clusterClient, IReadOnlyCollection<TopicPartition> partitions, OffsetSpec spec, CancellationToken cancellation)
     {
-        var found = await asking.Admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => spec), cancellation: cancellation);
+        var found = await clusterClient.Admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => spec), cancellation: cancellation);
         return found.Values.Where(pair => pair.Value.Offset is not null).ToDictionary(pair => pair.Key, pair => pair.Value.Offset!.Value);
     }
 }

@@ -23,5 +23,12 @@ internal sealed class MetricsClient(NodeContext node) : INodeService
         return Task.CompletedTask;
     }
 
-    public async Task StopAsync() => await (Interlocked.Exchange(ref _client, null)?.DisposeAsync() ?? ValueTask.CompletedTask);
+    public async Task StopAsync()
+    {
+        var client = Interlocked.Exchange(ref _client, null);
+        if (client is not null)
+        {
+            await client.DisposeAsync();
+        }
+    }
 }

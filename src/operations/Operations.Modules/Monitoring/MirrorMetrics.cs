@@ -19,9 +19,14 @@ internal sealed class MirrorMetrics(MetadataStore metadata, Func<QuorumStatus> q
     {
         try
         {
-            _mirrors = quorum().Role == QuorumRole.Leader && !metadata.Current.Mirrors.IsEmpty && client() is { } asking
-                ? (await asking.Admin.SurveyMirrorsAsync(Timeout, cancellation)).Items
-                : [];
+            if (quorum().Role != QuorumRole.Leader || metadata.Current.Mirrors.IsEmpty || client() is not { } clusterClient)
+            {
+                _mirrors = [];
+                return;
+            }
+
+            var survey = await clusterClient.Admin.SurveyMirrorsAsync(Timeout, cancellation);
+            _mirrors = survey.Items;
         }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
         {
@@ -37,12 +42,15 @@ internal sealed class MirrorMetrics(MetadataStore metadata, Func<QuorumStatus> q
             .Take(MetricsPage.MaxPartitions)
             .ToList();
         text.Gauge("milena_mirror_topic_status", "1 for the state that a mirrored topic is in.");
-        topics.ForEach(topic =>
-            text.Add(1, ("mirror", topic.Mirror), ("topic", topic.Topic.Name),
-                ("status", MirrorStatus.WordsOf(topic.Topic.Health).Replace(' ', '_'))));
-        Each("lag_records", "Offsets that the source's topic has and this cluster lacks.", topic => topic.RecordsBehind);
-        Each("lag_seconds", "Time since a mirrored topic last had all records of its source.", topic => topic.SinceInStep()?.TotalSeconds);
-        Each("stopped_partitions", "Partitions of a mirrored topic that get no records because of an error.", topic => topic.Stopped().Count);
+        foreach (var (mirror, topic) in topics)
+        {
+            var status = MirrorStatus.WordsOf(topic.Health).Replace(' ', '_');
+            text.Add(1, ("mirror", mirror), ("topic", topic.Name), ("status", status));
+        }
+
+        WriteTopicGauge("lag_records", "Offsets that the source's topic has and this cluster lacks.", topic => topic.RecordsBehind);
+        WriteTopicGauge("lag_seconds", "Time since a mirrored topic last had all records of its source.", topic => topic.SinceInStep()?.TotalSeconds);
+        WriteTopicGauge("stopped_partitions", "Partitions of a mirrored topic that get no records because of an error.", topic => topic.Stopped().Count);
 
         text.Gauge("milena_mirror_copy_age_seconds", "Time since a mirror last copied groups, schemas or another kind of thing.");
         foreach (var mirror in mirrors)
@@ -53,12 +61,12 @@ internal sealed class MirrorMetrics(MetadataStore metadata, Func<QuorumStatus> q
             }
         }
 
-        void Each(string name, string help, Func<MirrorTopicStatus, double?> of)
+        void WriteTopicGauge(string name, string help, Func<MirrorTopicStatus, double?> getValue)
         {
             text.Gauge($"milena_mirror_{name}", help);
             foreach (var (mirror, topic) in topics)
             {
-                if (of(topic) is { } value)
+                if (getValue(topic) is { } value)
                 {
                     text.Add(value, ("mirror", mirror), ("topic", topic.Name));
                 }

@@ -22,13 +22,30 @@ internal sealed class NodeReporter(
 
     public async Task<string> WriteAsync(string name) => name switch
     {
-        NodeReports.Connectors => NodeReport.Write((await work.Reader.ConnectorsAsync(CancellationToken.None)).Select(ConnectorFacts.Of)
-            .Select(connector => connector with { Condition = Reported(connector.Condition) })),
-        NodeReports.Queries => NodeReport.Write((await work.Reader.QueriesAsync(CancellationToken.None)).Select(QueryFacts.Of)
-            .Select(query => query with { Condition = Reported(query.Condition) })),
+        NodeReports.Connectors => await WriteConnectorsAsync(),
+        NodeReports.Queries => await WriteQueriesAsync(),
         NodeReports.Usage => NodeReport.Write(usage.ReadHistory()),
         NodeReports.Schedules => NodeReport.Write((scheduler?.ReadStatus() ?? []).Select(FactsOf)),
-        _ => NodeReport.Write(new NodeReport
+        _ => NodeReport.Write(CreateNodeReport()),
+    };
+
+    private async Task<string> WriteConnectorsAsync()
+    {
+        var connectors = await work.Reader.ConnectorsAsync(CancellationToken.None);
+        var facts = connectors.Select(ConnectorFacts.Of);
+        return NodeReport.Write(facts.Select(connector => connector with { Condition = Reported(connector.Condition) }));
+    }
+
+    private async Task<string> WriteQueriesAsync()
+    {
+        var queries = await work.Reader.QueriesAsync(CancellationToken.None);
+        var facts = queries.Select(QueryFacts.Of);
+        return NodeReport.Write(facts.Select(query => query with { Condition = Reported(query.Condition) }));
+    }
+
+    private NodeReport CreateNodeReport()
+    {
+        return new NodeReport
         {
             Certificates = [.. certificates().Select(certificate => new CertificateFacts(certificate.Listener, certificate.End))],
             FullDirectories = [.. replicas.FindFullDirectories()],
@@ -40,8 +57,8 @@ internal sealed class NodeReporter(
             HasQueries = work.Reader.HasSql,
             Limits = limits,
             Process = usage.ReadProcess(),
-        }),
-    };
+        };
+    }
 
     private static ScheduleFacts FactsOf(ScheduleStatus status) =>
         new(status.Partition.Topic, status.Partition.Partition, status.Pending, status.Overdue, status.Lateness, status.Problem)
