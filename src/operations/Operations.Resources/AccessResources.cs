@@ -53,7 +53,7 @@ internal sealed class AccessResources(ResourceServers servers)
 
         if (wanted.Rules is { } rules)
         {
-            await PlanAsync(rules, plan, cancellation);
+            await PlanRulesAsync(rules, plan, cancellation);
         }
 
         if (wanted.Quotas is { } quotas)
@@ -61,7 +61,7 @@ internal sealed class AccessResources(ResourceServers servers)
             _quotas = await ExportQuotasAsync(cancellation);
             foreach (var quota in quotas)
             {
-                await PlanAsync(quota, plan, cancellation);
+                await PlanQuotaAsync(quota, plan, cancellation);
             }
         }
     }
@@ -69,26 +69,36 @@ internal sealed class AccessResources(ResourceServers servers)
     /// <summary>Call it after <see cref="PlanAsync(ResourceSet, ResourcePlan, CancellationToken)"/>, which reads what there is.</summary>
     public void Prune(ResourceSet wanted, ResourcePlan plan)
     {
+        PruneQuotas(wanted, plan);
+        PruneUsers(wanted, plan);
+        PruneRules(wanted, plan);
+    }
+
+    private void PruneQuotas(ResourceSet wanted, ResourcePlan plan)
+    {
         foreach (var quota in _quotas.ExceptBy((wanted.Quotas ?? []).Select(resource => resource.Entity), resource => resource.Entity))
         {
-            var none = quota.Limits.ToDictionary(limit => limit.Key, _ => (double?)null);
-            plan.Delete("quota", NameOf(quota.Entity), "Its limits end.", stop => Admin.AlterQuotasAsync(quota.Entity, none, cancellation: stop));
+            var removals = quota.Limits.ToDictionary(limit => limit.Key, _ => (double?)null);
+            plan.Delete("quota", NameOf(quota.Entity), "Its limits end.", stop => Admin.AlterQuotasAsync(quota.Entity, removals, cancellation: stop));
         }
+    }
 
+    private void PruneUsers(ResourceSet wanted, ResourcePlan plan)
+    {
         // Brokers log in to each other as super users, and an operator needs one to repair rules.
         foreach (var user in _users.Where(user => !_superUsers.Contains($"User:{user.Name}")))
         {
-            var named = wanted.Users!.FirstOrDefault(resource => resource.Name == user.Name);
-            if (named is null && user.Name == plan.Options.Login)
+            var userInFile = wanted.Users!.FirstOrDefault(resource => resource.Name == user.Name);
+            if (userInFile is null && user.Name == plan.Options.Login)
             {
-                Spare($"The user {user.Name} is");
+                NoteKeptForLogin(plan, $"The user {user.Name} is");
             }
-            else if (named is null)
+            else if (userInFile is null)
             {
                 plan.Delete("user", user.Name, "It can no longer authenticate.", stop => Admin.DeleteUserAsync(user.Name, stop));
             }
 
-            foreach (var mechanism in user.Mechanisms.Except(named?.Mechanisms ?? user.Mechanisms))
+            foreach (var mechanism in user.Mechanisms.Except(userInFile?.Mechanisms ?? user.Mechanisms))
             {
                 plan.Delete(
                     $"{AccessAdministration.NameOf(mechanism)} password of",
@@ -97,14 +107,21 @@ internal sealed class AccessResources(ResourceServers servers)
                     stop => Admin.DeleteScramPasswordAsync(user.Name, mechanism, stop));
             }
         }
+    }
 
+    private void PruneRules(ResourceSet wanted, ResourcePlan plan)
+    {
         // The right to delete rules goes last: it may be the one by which this runs, through a group or a certificate.
         var kept = (wanted.Rules ?? []).Select(resource => resource.Rule).ToList();
-        foreach (var rules in _rules.Except(kept).OrderBy(LetsAlterRules).GroupBy(rule => rule.Principal).OrderBy(some => some.Any(LetsAlterRules)))
+        var obsoleteByPrincipal = _rules.Except(kept)
+            .OrderBy(LetsAlterRules)
+            .GroupBy(rule => rule.Principal)
+            .OrderBy(group => group.Any(LetsAlterRules));
+        foreach (var rules in obsoleteByPrincipal)
         {
             if (plan.Options.Login is { } login && rules.Key == $"User:{login}" && !kept.Exists(rule => rule.Principal == rules.Key))
             {
-                Spare($"The ACLs of {rules.Key} are");
+                NoteKeptForLogin(plan, $"The ACLs of {rules.Key} are");
                 continue;
             }
 
@@ -121,28 +138,30 @@ internal sealed class AccessResources(ResourceServers servers)
                 },
                 [.. rules.Select(RuleText.Of)]);
         }
+    }
 
-        void Spare(string what)
+    private static void NoteKeptForLogin(ResourcePlan plan, string what)
+    {
+        if (plan.Options.Prune)
         {
-            if (plan.Options.Prune)
-            {
-                plan.AddNote($"{what} not in the file, and not pruned: this command authenticates as that user.");
-            }
+            plan.AddNote($"{what} not in the file, and not pruned: this command authenticates as that user.");
         }
     }
 
     private static bool LetsAlterRules(AclRule rule) =>
         rule is { ResourceType: AclResourceType.Cluster, Permission: AclPermission.Allow, Operation: AclOperation.All or AclOperation.Alter };
 
-    private static string NameOf(QuotaEntity entity) => string.Join(
-        ", ",
-        new[] { ("user", entity.User), ("client-id", entity.ClientId), ("ip", entity.Ip) }
-            .Where(part => part.Item2 is not null).Select(part => $"{part.Item1} {part.Item2}"));
+    private static string NameOf(QuotaEntity entity)
+    {
+        (string Type, string? Name)[] parts = [("user", entity.User), ("client-id", entity.ClientId), ("ip", entity.Ip)];
+        return string.Join(", ", parts.Where(part => part.Name is not null).Select(part => $"{part.Type} {part.Name}"));
+    }
 
     private void Plan(UserResource user, ResourcePlan plan)
     {
         var before = _users.FirstOrDefault(resource => resource.Name == user.Name);
-        List<ScramMechanism> missing = [.. user.Mechanisms.Except(before is null || plan.Options.RenewsSecrets ? [] : before.Mechanisms)];
+        var unchanged = before is null || plan.Options.RenewsSecrets ? [] : before.Mechanisms;
+        List<ScramMechanism> missing = [.. user.Mechanisms.Except(unchanged)];
         if (missing.Count > 0 && plan.Has(user, $"password of the user {user.Name}", user.Password, isSet: false))
         {
             plan.Add(new(
@@ -154,7 +173,7 @@ internal sealed class AccessResources(ResourceServers servers)
         }
     }
 
-    private async Task PlanAsync(IReadOnlyList<RuleResource> wanted, ResourcePlan plan, CancellationToken cancellation)
+    private async Task PlanRulesAsync(IReadOnlyList<RuleResource> wanted, ResourcePlan plan, CancellationToken cancellation)
     {
         var existing = await Admin.FindRulesAsync([new()], cancellation);
         if (existing is null && wanted.Count > 0)
@@ -165,12 +184,12 @@ internal sealed class AccessResources(ResourceServers servers)
 
         _rules = existing ?? [];
         // Rules that deny come first, so that no user has more rights in between than the file gives it.
-        foreach (var rules in wanted.Select(resource => resource.Rule).Except(_rules).OrderBy(rule => rule.Permission != AclPermission.Deny)
-            .GroupBy(rule => (rule.Permission, rule.Principal)))
+        var newRules = wanted.Select(resource => resource.Rule).Except(_rules).OrderBy(rule => rule.Permission != AclPermission.Deny);
+        foreach (var rules in newRules.GroupBy(rule => (rule.Permission, rule.Principal)))
         {
-            foreach (var doubt in rules.SelectMany(rule => RuleText.WarningsFor(rule, "'prefixed: true'")))
+            foreach (var warning in rules.SelectMany(rule => RuleText.WarningsFor(rule, "'prefixed: true'")))
             {
-                plan.AddNote(doubt);
+                plan.AddNote(warning);
             }
 
             plan.Add(new(
@@ -182,11 +201,11 @@ internal sealed class AccessResources(ResourceServers servers)
         }
     }
 
-    private async Task PlanAsync(QuotaResource quota, ResourcePlan plan, CancellationToken cancellation)
+    private async Task PlanQuotaAsync(QuotaResource quota, ResourcePlan plan, CancellationToken cancellation)
     {
         var name = NameOf(quota.Entity);
         var before = _quotas.FirstOrDefault(resource => resource.Entity == quota.Entity)?.Limits;
-        var changes = quota.Limits.Where(limit => Old(limit.Key) != limit.Value).ToDictionary(limit => limit.Key, limit => (double?)limit.Value);
+        var changes = quota.Limits.Where(limit => FindOldLimit(limit.Key) != limit.Value).ToDictionary(limit => limit.Key, limit => (double?)limit.Value);
         foreach (var limit in (before?.Keys ?? []).Except(quota.Limits.Keys).Where(limit => plan.Prunes($"quota {limit} of {name}")))
         {
             changes[limit] = null;
@@ -211,14 +230,21 @@ internal sealed class AccessResources(ResourceServers servers)
             plan.Reject(quota, e.Message);
         }
 
+        var action = before is null ? ChangeAction.Create : ChangeAction.Update;
         plan.Add(new(
-            before is null ? ChangeAction.Create : ChangeAction.Update,
+            action,
             "quota",
             name,
-            [.. changes.Select(limit => $"{limit.Key}: {(Old(limit.Key) is { } old ? $"{Text(old)} -> " : "")}{Text(limit.Value)}")],
+            [.. changes.Select(limit => DescribeChange(limit.Key, limit.Value))],
             stop => Admin.AlterQuotasAsync(quota.Entity, changes, cancellation: stop)));
 
-        double? Old(string limit) => before is not null && before.TryGetValue(limit, out var value) ? value : null;
-        static string Text(double? value) => value?.ToString(CultureInfo.InvariantCulture) ?? "(none)";
+        string DescribeChange(string limit, double? value)
+        {
+            var from = FindOldLimit(limit) is { } old ? $"{FormatLimit(old)} -> " : "";
+            return $"{limit}: {from}{FormatLimit(value)}";
+        }
+
+        double? FindOldLimit(string limit) => before is not null && before.TryGetValue(limit, out var value) ? value : null;
+        static string FormatLimit(double? value) => value?.ToString(CultureInfo.InvariantCulture) ?? "(none)";
     }
 }

@@ -21,7 +21,8 @@ internal sealed class ConnectorResources
     public ConnectorResources(ResourceServers servers)
     {
         var http = servers.Worker();
-        (_worker, _service) = (new(http, http.BaseAddress!), new(http, http.BaseAddress!, "The worker for connectors", "application/json"));
+        _worker = new(http, http.BaseAddress!);
+        _service = new(http, http.BaseAddress!, "The worker for connectors", "application/json");
     }
 
     public async Task<IReadOnlyList<ConnectorResource>> ExportAsync(Secrets secrets, CancellationToken cancellation)
@@ -30,10 +31,11 @@ internal sealed class ConnectorResources
         foreach (var (name, (state, settings)) in await ReadAsync(cancellation))
         {
             var hidden = await SecretsInAsync(settings, secrets, cancellation);
-            all.Add(new(
-                name,
-                state == Running ? null : state,
-                settings.ToDictionary(setting => setting.Key, setting => hidden.Contains(setting.Key) ? Given.Withheld : new Given(setting.Value))));
+            var exportedState = state == Running ? null : state;
+            var exportedSettings = settings.ToDictionary(
+                setting => setting.Key,
+                setting => hidden.Contains(setting.Key) ? Given.Withheld : new Given(setting.Value));
+            all.Add(new(name, exportedState, exportedSettings));
         }
 
         return all;
@@ -45,9 +47,15 @@ internal sealed class ConnectorResources
         foreach (var connector in wanted)
         {
             var name = connector.Name;
-            var exists = existing.TryGetValue(connector.Name, out var before);
-            await PlanSettingsAsync(connector, exists ? before.Settings : null, plan, cancellation);
-            if (exists && connector.State is { } state && state != before.State)
+            if (!existing.TryGetValue(name, out var before))
+            {
+                await PlanSettingsAsync(connector, before: null, plan, cancellation);
+                new ConnectorTopics(connector, before: []).AddTo(plan.UsedTopics, active: []);
+                continue;
+            }
+
+            await PlanSettingsAsync(connector, before.Settings, plan, cancellation);
+            if (connector.State is { } state && state != before.State)
             {
                 plan.Add(new(
                     ChangeAction.Update,
@@ -62,8 +70,8 @@ internal sealed class ConnectorResources
                     }));
             }
 
-            var active = exists ? await FindActiveTopicsAsync(name, cancellation) : [];
-            new ConnectorTopics(connector, exists ? before.Settings : []).AddTo(plan.UsedTopics, active);
+            var active = await FindActiveTopicsAsync(name, cancellation);
+            new ConnectorTopics(connector, before.Settings).AddTo(plan.UsedTopics, active);
         }
 
         foreach (var name in existing.Keys.Except(wanted.Select(connector => connector.Name)))
@@ -80,7 +88,7 @@ internal sealed class ConnectorResources
         var old = before ?? [];
         var after = old.Where(pair => connector.Settings.ContainsKey(pair.Key) || !plan.Prunes($"setting {pair.Key} of the connector '{name}'"))
             .ToDictionary();
-        var errors = plan.Errors.Count;
+        var earlierErrorCount = plan.Errors.Count;
         foreach (var (key, value) in connector.Settings)
         {
             if (plan.Has(connector, $"setting {key} of the connector '{name}'", value, old.ContainsKey(key)))
@@ -90,7 +98,7 @@ internal sealed class ConnectorResources
         }
 
         var changed = after.Keys.Union(old.Keys).Where(key => after.GetValueOrDefault(key) != old.GetValueOrDefault(key)).ToList();
-        if (changed.Count == 0 || plan.Errors.Count > errors)
+        if (changed.Count == 0 || plan.Errors.Count > earlierErrorCount)
         {
             return;
         }
@@ -100,19 +108,45 @@ internal sealed class ConnectorResources
         hidden.UnionWith(connector.Settings.Where(setting => setting.Value.Source is not null).Select(setting => setting.Key));
         var settings = after.ToDictionary(pair => pair.Key, string? (pair) => pair.Value);
         settings["name"] = name;
-        foreach (var problem in old.ContainsValue(Masked) ? ["The worker hides its secrets from this user, who may not change it."]
-            : await CheckAsync(settings, plan, cancellation))
+        if (old.ContainsValue(Masked))
         {
-            plan.Reject(connector, $"The connector '{name}': {problem}");
+            Reject("The worker hides its secrets from this user, who may not change it.");
+        }
+        else
+        {
+            foreach (var problem in await CheckAsync(settings, plan, cancellation))
+            {
+                Reject(problem);
+            }
         }
 
-        plan.Add(before is null
-            ? new(ChangeAction.Create, Kind, name, changed.ConvertAll(Detail), stop => CreateAsync(connector, settings, stop))
-            : new(ChangeAction.Update, Kind, name, changed.ConvertAll(Detail), stop => _worker.ChangeAsync(name, settings, stop)));
+        var details = changed.ConvertAll(DescribeChange);
+        if (before is null)
+        {
+            plan.Add(new(ChangeAction.Create, Kind, name, details, stop => CreateAsync(connector, settings, stop)));
+        }
+        else
+        {
+            plan.Add(new(ChangeAction.Update, Kind, name, details, stop => _worker.ChangeAsync(name, settings, stop)));
+        }
 
-        string Detail(string key) => $"{key}: {(old.ContainsKey(key) ? $"{Shown(old, key)} -> " : "")}{Shown(after, key)}";
-        string Shown(Dictionary<string, string> values, string key) =>
-            !values.TryGetValue(key, out var value) ? "(default)" : hidden.Contains(key) ? Secrets.Hidden : Secrets.Quoted(value);
+        void Reject(string problem) => plan.Reject(connector, $"The connector '{name}': {problem}");
+
+        string DescribeChange(string key)
+        {
+            var from = old.ContainsKey(key) ? $"{FormatValue(old, key)} -> " : "";
+            return $"{key}: {from}{FormatValue(after, key)}";
+        }
+
+        string FormatValue(Dictionary<string, string> values, string key)
+        {
+            if (!values.TryGetValue(key, out var value))
+            {
+                return "(default)";
+            }
+
+            return hidden.Contains(key) ? Secrets.Hidden : Secrets.Quoted(value);
+        }
     }
 
     /// <summary>Creates it in its state, so that a paused connector moves no record.</summary>
@@ -174,13 +208,20 @@ internal sealed class ConnectorResources
         // Two requests: asked for both at once, workers leave out a connector that has no status yet.
         var all = await _service.GetAsync("connectors?expand=info", cancellation) as JsonObject ?? [];
         var states = (await _worker.ListAsync(cancellation)).ToDictionary(status => status.Name, status => status.State.Name);
-        return all.OrderBy(pair => pair.Key, StringComparer.Ordinal).ToDictionary(
-            pair => pair.Key,
-            pair => (
-                states.GetValueOrDefault(pair.Key) is "PAUSED" or "STOPPED" ? states[pair.Key] : Running,
-                (pair.Value?["info"]?["config"] as JsonObject ?? []).Where(setting => setting is { Key: not "name", Value: not null })
-                    .OrderBy(setting => setting.Key != Class).ThenBy(setting => setting.Key, StringComparer.Ordinal)
-                    .ToDictionary(setting => setting.Key, setting => setting.Value!.ToString())));
+        var connectors = new Dictionary<string, (string State, Dictionary<string, string> Settings)>();
+        foreach (var (name, listing) in all.OrderBy(pair => pair.Key, StringComparer.Ordinal))
+        {
+            var state = states.GetValueOrDefault(name) is "PAUSED" or "STOPPED" ? states[name] : Running;
+            var config = listing?["info"]?["config"] as JsonObject ?? [];
+            var settings = config
+                .Where(setting => setting is { Key: not "name", Value: not null })
+                .OrderBy(setting => setting.Key != Class)
+                .ThenBy(setting => setting.Key, StringComparer.Ordinal)
+                .ToDictionary(setting => setting.Key, setting => setting.Value!.ToString());
+            connectors.Add(name, (state, settings));
+        }
+
+        return connectors;
     }
 
     /// <summary>The names of the settings that hold secrets. Their values are added to <paramref name="secrets"/>.</summary>
@@ -188,11 +229,23 @@ internal sealed class ConnectorResources
     {
         _secretSettings ??= _worker.CreateSecretSettings();
         var declared = await _secretSettings.FindDeclaredAsync(settings!, cancellation);
-        var found = settings
-            .Where(setting => setting.Value == Masked
-                || Secrets.IsSecret(setting.Key, setting.Value, declared?.Contains(setting.Key) ?? setting.Key != Class))
-            .ToList();
-        found.FindAll(pair => declared is not null || Secrets.IsSecret(pair.Key, pair.Value)).ForEach(pair => secrets.Add(pair.Value));
-        return [.. found.Select(pair => pair.Key)];
+        var secretNames = new HashSet<string>();
+        foreach (var (name, value) in settings)
+        {
+            // Without the plug-in's definitions, any setting but the class may be a password.
+            var mayBePassword = declared?.Contains(name) ?? name != Class;
+            if (value != Masked && !Secrets.IsSecret(name, value, mayBePassword))
+            {
+                continue;
+            }
+
+            secretNames.Add(name);
+            if (declared is not null || Secrets.IsSecret(name, value))
+            {
+                secrets.Add(value);
+            }
+        }
+
+        return secretNames;
     }
 }

@@ -76,9 +76,13 @@ internal sealed class ConnectorTopics(ConnectorResource connector, Dictionary<st
 
         // Any transform may send a record to another topic.
         var areNamed = SourceKeys.Any(NamesTopics) && _settings.GetValueOrDefault("transforms", "").Length == 0;
-        return areNamed || (IsUnchanged && active.Count > 0)
-            ? null
-            : $"only the records of the connector '{connector.Name}' can tell its topics. Apply the file without --prune, and let it run first.";
+        var areTracked = IsUnchanged && active.Count > 0;
+        if (areNamed || areTracked)
+        {
+            return null;
+        }
+
+        return $"only the records of the connector '{connector.Name}' can tell its topics. Apply the file without --prune, and let it run first.";
     }
 
     /// <summary>A placeholder stands for a part of the record, or for a value that only the worker can read.</summary>

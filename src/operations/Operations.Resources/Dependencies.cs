@@ -10,9 +10,9 @@ internal static class Dependencies
         Visit(names);
         return ordered;
 
-        void Visit(IEnumerable<string> some)
+        void Visit(IEnumerable<string> candidates)
         {
-            foreach (var name in some.Where(seen.Add))
+            foreach (var name in candidates.Where(seen.Add))
             {
                 Visit(needs(name));
                 ordered.Add(name);

@@ -83,7 +83,12 @@ public sealed class ResourcePlan
         var topics = new TopicResources(servers);
         var schemas = new SchemaPlanner(servers, wanted, plan);
         await new SettingResources(servers).PlanAsync(wanted, plan, cancellation);
-        var partitions = wanted is { Topics: null, Sql: null } ? [] : await topics.PlanAsync(wanted.Topics ?? [], plan, cancellation);
+        Dictionary<string, int> partitions = [];
+        if (wanted.Topics is not null || wanted.Sql is not null)
+        {
+            partitions = await topics.PlanAsync(wanted.Topics ?? [], plan, cancellation);
+        }
+
         var access = new AccessResources(servers);
         await access.PlanAsync(wanted, plan, cancellation);
         await schemas.PlanAsync(cancellation);
@@ -97,14 +102,14 @@ public sealed class ResourcePlan
             await new SqlResources(servers).PlanAsync(wanted.Sql, partitions, plan, cancellation);
         }
 
-        var deletions = plan._deletions.Count;
+        var earlierDeletionCount = plan._deletions.Count;
         await schemas.PruneAsync(cancellation);
         if (wanted.Topics is not null)
         {
             await topics.PruneAsync(wanted.Topics, plan, cancellation);
         }
 
-        if (plan._deletions.Count > deletions)
+        if (plan._deletions.Count > earlierDeletionCount)
         {
             foreach (var (resource, reason) in plan.UsedTopics.Unknown)
             {
@@ -143,7 +148,7 @@ public sealed class ResourcePlan
 
     internal void AddNote(string note) => _notes.Add(note);
 
-    /// <summary>Whether a value is at hand. One that is not is refused, unless the cluster already has a value, which then stays.</summary>
+    /// <summary>Whether a value is available. A missing one is an error of the plan, unless the cluster already has a value, which then stays.</summary>
     internal bool Has(Resource resource, string what, Given value, bool isSet)
     {
         if (value.Text is not null)

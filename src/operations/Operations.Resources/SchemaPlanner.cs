@@ -6,8 +6,8 @@ namespace Milena.Operations.Resources;
 
 /// <summary>Plans the versions of subjects, each after those that it refers to.</summary>
 /// <remarks>
-/// The registry judges a new version where it can. It cannot where the version depends on another step of the plan: a reference, an earlier version
-/// or a compatibility level. Such a version is judged here.
+/// The registry checks a new version where it can. It cannot where the version depends on another step of the plan: a
+/// reference, an earlier version or a compatibility level. Such a version is checked locally.
 /// </remarks>
 internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted, ResourcePlan plan)
 {
@@ -34,9 +34,13 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
 
     public async Task PlanAsync(CancellationToken cancellation)
     {
-        var changesAll = wanted.Compatibility is { } general
-            && (await Schemas.Registry.GetAsync(Compatibility, "", cancellation)).InForce is var old
-            && PlanLevel("registry", "", old, general);
+        var changesGlobalLevel = false;
+        if (wanted.Compatibility is { } globalLevel)
+        {
+            var current = await Schemas.Registry.GetAsync(Compatibility, "", cancellation);
+            changesGlobalLevel = PlanLevel("registry", "", current.InForce, globalLevel);
+        }
+
         if (wanted.Schemas is null)
         {
             return;
@@ -47,14 +51,7 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         _subjects = [.. await Schemas.ListAsync(cancellation)];
         foreach (var subject in wanted.Schemas)
         {
-            var before = await Schemas.Registry.GetAsync(Compatibility, subject.Name, cancellation);
-            var own = subject.Compatibility
-                ?? (before.Own is not null && plan.Prunes($"compatibility of the subject '{subject.Name}'") ? null : before.Own);
-            var inherited = changesAll ? wanted.Compatibility!
-                : before.Own is null ? before.InForce
-                : (await Schemas.Registry.GetAsync(Compatibility, SchemaContexts.LevelOf(SchemaContexts.Of(subject.Name)), cancellation)).InForce;
-            PlanLevel("subject", subject.Name, before.Own, own);
-            _levels[subject.Name] = (own ?? inherited, (own ?? inherited) != before.InForce);
+            await PlanSubjectLevelAsync(subject, changesGlobalLevel, cancellation);
         }
 
         foreach (var subject in wanted.Schemas)
@@ -68,20 +65,23 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
 
     public async Task PruneAsync(CancellationToken cancellation)
     {
-        var others = _subjects.Except(_wanted.Keys).Where(name => !name.StartsWith('_') && !plan.UsedTopics.ContainsSubject(name))
+        var unusedSubjects = _subjects.Except(_wanted.Keys).Where(name => !name.StartsWith('_') && !plan.UsedTopics.ContainsSubject(name))
             .Order(StringComparer.Ordinal)
             .ToList();
         var references = new Dictionary<string, List<string>>();
-        foreach (var subject in others.Count > 0 && plan.Options.Prune ? _subjects : [])
+        if (unusedSubjects.Count > 0 && plan.Options.Prune)
         {
-            references[subject] =
-                [.. (await RegisteredAsync(subject, cancellation)).SelectMany(resource => resource.References).Select(link => NameIn(subject, link))];
+            foreach (var subject in _subjects)
+            {
+                var versions = await RegisteredAsync(subject, cancellation);
+                references[subject] = [.. versions.SelectMany(resource => resource.References).Select(link => NameIn(subject, link))];
+            }
         }
 
         // A subject that a remaining one refers to stays. The others go after those that refer to them.
-        var remaining = _subjects.Except(others).Concat(_targets.Values.SelectMany(targets => targets).Select(target => target.Subject));
-        var needed = Dependencies.InOrder(remaining, ReferencesOf);
-        foreach (var subject in Enumerable.Reverse(Dependencies.InOrder(others, ReferencesOf)).Intersect(others).Except(needed))
+        var remaining = _subjects.Except(unusedSubjects).Concat(_targets.Values.SelectMany(targets => targets).Select(target => target.Subject));
+        var needed = Dependencies.InOrder(remaining, GetReferencedSubjects);
+        foreach (var subject in Enumerable.Reverse(Dependencies.InOrder(unusedSubjects, GetReferencedSubjects)).Intersect(unusedSubjects).Except(needed))
         {
             plan.Delete(
                 "subject",
@@ -90,11 +90,37 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
                 stop => Schemas.Registry.DeleteAsync(subject, cancellation: stop));
         }
 
-        IEnumerable<string> ReferencesOf(string subject) => references.GetValueOrDefault(subject) ?? [];
+        IEnumerable<string> GetReferencedSubjects(string subject) => references.GetValueOrDefault(subject) ?? [];
     }
 
     /// <summary>A reference without a context means that of the subject that has it.</summary>
     private static string NameIn(string subject, SchemaLink link) => SchemaContexts.Within(SchemaContexts.Of(subject), link.Subject);
+
+    private async Task PlanSubjectLevelAsync(SubjectResource subject, bool changesGlobalLevel, CancellationToken cancellation)
+    {
+        var before = await Schemas.Registry.GetAsync(Compatibility, subject.Name, cancellation);
+        var own = subject.Compatibility;
+        if (own is null && before.Own is not null)
+        {
+            var isPruned = plan.Prunes($"compatibility of the subject '{subject.Name}'");
+            own = isPruned ? null : before.Own;
+        }
+
+        var inherited = before.InForce;
+        if (changesGlobalLevel)
+        {
+            inherited = wanted.Compatibility!;
+        }
+        else if (before.Own is not null)
+        {
+            var context = SchemaContexts.LevelOf(SchemaContexts.Of(subject.Name));
+            inherited = (await Schemas.Registry.GetAsync(Compatibility, context, cancellation)).InForce;
+        }
+
+        PlanLevel("subject", subject.Name, before.Own, own);
+        var level = own ?? inherited;
+        _levels[subject.Name] = (level, IsChanged: level != before.InForce);
+    }
 
     private bool PlanLevel(string kind, string name, string? before, string? after)
     {
@@ -133,7 +159,10 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
 
             foreach (var target in await TargetsAsync(subject.Name, version, cancellation))
             {
-                await (_numbers.ContainsKey(target.Schema) ? Task.CompletedTask : VisitAsync(_wanted[target.Subject], target.Schema, cancellation));
+                if (!_numbers.ContainsKey(target.Schema))
+                {
+                    await VisitAsync(_wanted[target.Subject], target.Schema, cancellation);
+                }
             }
 
             await PlanVersionAsync(subject, version, earlier.FindAll(resource => !_numbers.ContainsKey(resource)), cancellation);
@@ -163,12 +192,18 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
             return;
         }
 
-        List<string> problems =
-        [
-            .. isKnown && pending.Count == 0 && !_levels[name].IsChanged
-                ? await Schemas.CheckAsync(name, version, ReferencesOf(version), cancellation)
-                : await CheckHereAsync(name, version, [.. await RegisteredAsync(name, cancellation), .. pending], cancellation)
-        ];
+        List<string> problems;
+        var canRegistryCheck = isKnown && pending.Count == 0 && !_levels[name].IsChanged;
+        if (canRegistryCheck)
+        {
+            problems = [.. await Schemas.CheckAsync(name, version, ReferencesOf(version), cancellation)];
+        }
+        else
+        {
+            var registered = await RegisteredAsync(name, cancellation);
+            problems = await CheckHereAsync(name, version, [.. registered, .. pending], cancellation);
+        }
+
         // An exported history may have been registered under another level. No client depends on a subject that does not exist yet.
         var isHistory = problems.Count > 0 && !exists && version.Number is not null;
         if (problems.Count > 0 && !isHistory)
@@ -176,16 +211,19 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
             plan.Reject(version, $"A schema of the subject '{name}' is not compatible ({_levels[name].Level}): {string.Join(" ", problems)}");
         }
 
-        if ((await Schemas.Registry.GetAsync(RegistrySetting.Mode, name, cancellation)).InForce is not RegistrySetting.ReadWrite and var mode)
+        var mode = (await Schemas.Registry.GetAsync(RegistrySetting.Mode, name, cancellation)).InForce;
+        if (mode != RegistrySetting.ReadWrite)
         {
             plan.Reject(version, $"The subject '{name}' takes no new version in the mode {mode}.");
         }
 
+        var action = exists || pending.Count > 0 ? ChangeAction.Update : ChangeAction.Create;
+        var historyNote = isHistory ? ", as history, though it is not compatible" : "";
         plan.Add(new(
-            exists || pending.Count > 0 ? ChangeAction.Update : ChangeAction.Create,
+            action,
             "subject",
             name,
-            [$"a new version in {version.Type}, from line {version.Line}{(isHistory ? ", as history, though it is not compatible" : "")}"],
+            [$"a new version in {version.Type}, from line {version.Line}{historyNote}"],
             stop => isHistory ? RegisterUncheckedAsync(name, version, stop) : RegisterAsync(name, version, stop)));
     }
 
@@ -214,22 +252,35 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
     {
         var level = _levels[subject].Level;
         var schema = await ParseAsync(version);
+        if (level == None)
+        {
+            return [];
+        }
+
         var problems = new List<string>();
-        foreach (var resource in level == None ? [] : level.EndsWith("_TRANSITIVE", StringComparison.Ordinal) ? before : before.TakeLast(1))
+        var isTransitive = level.EndsWith("_TRANSITIVE", StringComparison.Ordinal);
+        var comparedVersions = isTransitive ? before : before.TakeLast(1);
+        foreach (var resource in comparedVersions)
         {
             var old = await ParseAsync(resource);
-            problems.AddRange(level.StartsWith("FORWARD", StringComparison.Ordinal) ? [] : schema.FindProblemsReading(old));
-            problems.AddRange(
-                level.StartsWith("BACKWARD", StringComparison.Ordinal) ? [] : old.FindProblemsReading(schema, new(ReaderIsOlder: true)));
+            if (!level.StartsWith("FORWARD", StringComparison.Ordinal))
+            {
+                problems.AddRange(schema.FindProblemsReading(old));
+            }
+
+            if (!level.StartsWith("BACKWARD", StringComparison.Ordinal))
+            {
+                problems.AddRange(old.FindProblemsReading(schema, new(ReaderIsOlder: true)));
+            }
         }
 
         return problems;
 
-        async Task<ParsedSchema> ParseAsync(SchemaResource one) => ParsedSchema.Parse(
-            Enum.Parse<SchemaFormat>(one.Type, ignoreCase: true),
-            one.Text,
-            await TextsAsync(subject, one, new(ReferenceEqualityComparer.Instance), cancellation),
-            isRegistered: one.Line == 0);
+        async Task<ParsedSchema> ParseAsync(SchemaResource candidate) => ParsedSchema.Parse(
+            Enum.Parse<SchemaFormat>(candidate.Type, ignoreCase: true),
+            candidate.Text,
+            await TextsAsync(subject, candidate, new(ReferenceEqualityComparer.Instance), cancellation),
+            isRegistered: candidate.Line == 0);
     }
 
     /// <param name="known">The versions that were met. Null stands for one whose references are being followed.</param>
@@ -247,7 +298,8 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
             texts.Add(new(target.Link.Name, target.Schema.Text, await TextsAsync(target.Subject, target.Schema, known, cancellation)));
         }
 
-        return known[version] = texts;
+        known[version] = texts;
+        return texts;
     }
 
     /// <summary>Finds what references mean. Numbers differ between registries, so a version of the file with that number goes first.</summary>
@@ -263,23 +315,38 @@ internal sealed class SchemaPlanner(ResourceServers servers, ResourceSet wanted,
         {
             var name = NameIn(subject, link);
             var inFile = version.Line == 0 ? [] : _wanted.GetValueOrDefault(name)?.Versions ?? [];
-            var schema = Find(inFile) ?? Find(await RegisteredAsync(name, cancellation))
-                ?? (link.Version is { } place && !_subjects.Contains(name) && inFile.ElementAtOrDefault(place - 1) is { Number: null } at ? at : null)
+            var schema = FindByNumber(inFile, link)
+                ?? FindByNumber(await RegisteredAsync(name, cancellation), link)
+                ?? FindByPosition(name, inFile, link)
                 ?? throw new InvalidSchemaException($"Neither the file nor the registry has the version of '{name}' that it refers to.");
             targets.Add(new(link, name, schema));
-
-            SchemaResource? Find(IEnumerable<SchemaResource> versions) =>
-                versions.LastOrDefault(resource => link.Version is null || resource.Number == link.Version);
         }
 
-        return _targets[version] = targets;
+        _targets[version] = targets;
+        return targets;
+    }
+
+    private static SchemaResource? FindByNumber(IEnumerable<SchemaResource> versions, SchemaLink link) =>
+        versions.LastOrDefault(resource => link.Version is null || resource.Number == link.Version);
+
+    /// <summary>In a new subject, a version without a number is known by its position in the file, from 1.</summary>
+    private SchemaResource? FindByPosition(string subject, IEnumerable<SchemaResource> versions, SchemaLink link)
+    {
+        if (link.Version is not { } position || _subjects.Contains(subject))
+        {
+            return null;
+        }
+
+        var version = versions.ElementAtOrDefault(position - 1);
+        return version is { Number: null } ? version : null;
     }
 
     private async Task<List<SchemaResource>> RegisteredAsync(string subject, CancellationToken cancellation)
     {
         if (!_registered.TryGetValue(subject, out var versions))
         {
-            _registered[subject] = versions = _subjects.Contains(subject) ? await Schemas.ReadVersionsAsync(subject, cancellation) : [];
+            versions = _subjects.Contains(subject) ? await Schemas.ReadVersionsAsync(subject, cancellation) : [];
+            _registered[subject] = versions;
             versions.ForEach(version => _numbers[version] = version.Number!.Value);
         }
 

@@ -20,15 +20,16 @@ internal sealed class SchemaResources(HttpClient http)
         // SQL registers subjects for the topics that it makes for itself. Their names begin with an underscore.
         foreach (var name in (await ListAsync(cancellation)).Where(name => !name.StartsWith('_')))
         {
-            subjects.Add(new(name, await CompatibilityOfAsync(name), await ReadVersionsAsync(name, cancellation)));
+            subjects.Add(new(name, await ReadCompatibilityAsync(name), await ReadVersionsAsync(name, cancellation)));
         }
 
-        var general = await CompatibilityOfAsync("");
+        var general = await ReadCompatibilityAsync("");
         return set with { Schemas = subjects, Compatibility = general == RegistrySetting.Compatibility.Values[0] ? null : general };
 
-        async Task<string?> CompatibilityOfAsync(string subject)
+        async Task<string?> ReadCompatibilityAsync(string subject)
         {
-            var settings = await FindAsync(HttpMethod.Get, subject.Length == 0 ? "config" : $"config/{Encode(subject)}", null, cancellation);
+            var path = subject.Length == 0 ? "config" : $"config/{Encode(subject)}";
+            var settings = await FindAsync(HttpMethod.Get, path, null, cancellation);
             var others = (settings as JsonObject ?? []).Select(pair => pair.Key).Except([RegistrySetting.Compatibility.Responded]).ToList();
             if (others.Count > 0)
             {
@@ -76,23 +77,37 @@ internal sealed class SchemaResources(HttpClient http)
     {
         var path = $"compatibility/subjects/{Encode(subject)}/versions?verbose=true";
         var response = (await _service.SendAsync(HttpMethod.Post, path, Body(schema, references), cancellation))!;
-        return (bool)response["is_compatible"]! ? [] : SchemaProblems.Read((response["messages"] as JsonArray ?? []).Select(node => (string)node!))
-            .Select(problem => problem.Reason).DefaultIfEmpty("The registry does not say why.");
+        if ((bool)response["is_compatible"]!)
+        {
+            return [];
+        }
+
+        var messages = (response["messages"] as JsonArray ?? []).Select(node => (string)node!);
+        return SchemaProblems.Read(messages).Select(problem => problem.Reason).DefaultIfEmpty("The registry does not say why.");
     }
 
     /// <returns>The number of its version.</returns>
     public async Task<int> RegisterAsync(
-        string subject, SchemaResource schema, IReadOnlyList<SchemaReference> references, CancellationToken cancellation) =>
-        (int?)(await _service.SendAsync(HttpMethod.Post, $"subjects/{Encode(subject)}/versions", Body(schema, references), cancellation))?["version"]
+        string subject, SchemaResource schema, IReadOnlyList<SchemaReference> references, CancellationToken cancellation)
+    {
+        var path = $"subjects/{Encode(subject)}/versions";
+        var response = await _service.SendAsync(HttpMethod.Post, path, Body(schema, references), cancellation);
+        return (int?)response?["version"]
             ?? await FindVersionAsync(subject, schema, references, cancellation)
             ?? throw new ServiceException(404, $"The registry does not find the schema that it has taken for '{subject}'.");
+    }
 
     private static JsonObject Body(SchemaResource schema, IReadOnlyList<SchemaReference> references)
     {
         var body = SubjectRegistry.Body(schema.Type, schema.Text, references);
-        foreach (var (name, json) in new[] { ("metadata", schema.Metadata), ("ruleSet", schema.RuleSet) }.Where(part => part.Item2 is not null))
+        if (schema.Metadata is not null)
         {
-            body[name] = JsonNode.Parse(json!);
+            body["metadata"] = JsonNode.Parse(schema.Metadata);
+        }
+
+        if (schema.RuleSet is not null)
+        {
+            body["ruleSet"] = JsonNode.Parse(schema.RuleSet);
         }
 
         return body;

@@ -22,8 +22,12 @@ internal sealed class SettingDifference
         foreach (var (name, value) in wanted)
         {
             var before = current.GetValueOrDefault(name) is { } entry && entry.Source == SourceOf(owner) ? entry : null;
-            if (!plan.Has(resource, $"setting {name} of {owner}", value, isSet: before is not null)
-                || (before is not null && (before.IsSensitive ? !plan.Options.RenewsSecrets : AreSame(before, value.Text!))))
+            if (!plan.Has(resource, $"setting {name} of {owner}", value, isSet: before is not null))
+            {
+                continue;
+            }
+
+            if (before is not null && IsUpToDate(before, value.Text!, plan.Options))
             {
                 continue;
             }
@@ -31,7 +35,7 @@ internal sealed class SettingDifference
             var isSecret = value.Source is not null || before?.IsSensitive == true || Secrets.IsSecret(name, value.Text!);
             plan.Secrets.Add(isSecret ? value.Text : null);
             Changes.Add(ConfigChange.Set(name, value.Text!));
-            Details.Add($"{name}: {(isSecret ? Secrets.Hidden : before is null ? value : $"{Secrets.Quoted(before.Value)} -> {value}")}");
+            Details.Add($"{name}: {DescribeChange(before, value, isSecret)}");
             Evaluate(owner, name, current.GetValueOrDefault(name), value.Text);
         }
 
@@ -59,6 +63,20 @@ internal sealed class SettingDifference
     public static Dictionary<string, Given> Export(ConfigResource owner, IReadOnlyDictionary<string, ConfigEntry> settings) =>
         OwnOf(owner, settings).ToDictionary(setting => setting.Name, GivenOf);
 
+    /// <summary>Brokers hide sensitive values, so these cannot be compared, and are set again only on request.</summary>
+    private static bool IsUpToDate(ConfigEntry setting, string value, PlanOptions options) =>
+        setting.IsSensitive ? !options.RenewsSecrets : AreSame(setting, value);
+
+    private static string DescribeChange(ConfigEntry? before, Given value, bool isSecret)
+    {
+        if (isSecret)
+        {
+            return Secrets.Hidden;
+        }
+
+        return before is null ? value.ToString() : $"{Secrets.Quoted(before.Value)} -> {value}";
+    }
+
     private static Given GivenOf(ConfigEntry setting) =>
         setting.IsSensitive || Secrets.IsSecret(setting.Name, setting.Value ?? "") ? Given.Withheld : new Given(setting.Value ?? "");
 
@@ -79,26 +97,46 @@ internal sealed class SettingDifference
 
     private static object Parsed(ConfigType type, string text) => type switch
     {
-        ConfigType.Boolean when bool.TryParse(text, out var yes) => yes,
+        ConfigType.Boolean when bool.TryParse(text, out var flag) => flag,
         ConfigType.Short or ConfigType.Int or ConfigType.Long when long.TryParse(text, CultureInfo.InvariantCulture, out var whole) => whole,
         ConfigType.Double when double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) => number,
         ConfigType.List => string.Join(',', text.Split(',', StringSplitOptions.TrimEntries)),
         _ => text.Trim(),
     };
 
-    /// <summary>A negative limit is none.</summary>
-    private static long? LimitIn(string? text) =>
-        long.TryParse(text, CultureInfo.InvariantCulture, out var limit) ? limit < 0 ? long.MaxValue : limit : null;
+    /// <summary>A negative limit means unlimited.</summary>
+    private static long? LimitIn(string? text)
+    {
+        if (!long.TryParse(text, CultureInfo.InvariantCulture, out var limit))
+        {
+            return null;
+        }
+
+        return limit < 0 ? long.MaxValue : limit;
+    }
+
+    /// <summary>Null stands for an unknown limit, which may have any value.</summary>
+    private static bool MayLowerLimit(long? before, long? after)
+    {
+        if (after == long.MaxValue)
+        {
+            return false;
+        }
+
+        return before is null || after is null || after < before;
+    }
 
     /// <param name="before">The value in force; null where it is not known.</param>
     /// <param name="after">Null for the default.</param>
     private void Evaluate(ConfigResource owner, string name, ConfigEntry? before, string? after)
     {
-        var plain = owner == ConfigResource.AllBrokers && name.StartsWith("log.", StringComparison.Ordinal) ? name[4..] : name;
-        var isRisk = plain switch
+        const string BrokerPrefix = "log.";
+        var hasBrokerPrefix = owner == ConfigResource.AllBrokers && name.StartsWith(BrokerPrefix, StringComparison.Ordinal);
+        var topicSetting = hasBrokerPrefix ? name[BrokerPrefix.Length..] : name;
+        var isRisk = topicSetting switch
         {
-            _ when Limits.Contains(plain) => LimitIn(after) != long.MaxValue && !(LimitIn(after) >= LimitIn(before?.Value)),
-            "cleanup.policy" => after is null || Policies(after).Except(Policies(before?.Value ?? "delete")).Any(),
+            _ when Limits.Contains(topicSetting) => MayLowerLimit(LimitIn(before?.Value), LimitIn(after)),
+            "cleanup.policy" => after is null || SplitPolicies(after).Except(SplitPolicies(before?.Value ?? "delete")).Any(),
             "remote.log.delete.on.disable" => after is not null && !string.Equals(after.Trim(), "false", StringComparison.OrdinalIgnoreCase),
             "remote.storage.enable" => before?.Value == "true" && (after is null || !AreSame(before, after)),
             _ => false,
@@ -108,6 +146,6 @@ internal sealed class SettingDifference
             _risks.Add(name);
         }
 
-        static string[] Policies(string text) => text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+        static string[] SplitPolicies(string text) => text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
     }
 }

@@ -6,8 +6,11 @@ namespace Milena.Operations.Resources;
 /// <summary>The settings that apply to all brokers, and those of groups.</summary>
 internal sealed class SettingResources(ResourceServers servers)
 {
-    public async Task<SettingsResource> ExportClusterAsync(CancellationToken cancellation) => new(
-        "", SettingDifference.Export(ConfigResource.AllBrokers, await servers.Admin.DescribeConfigsAsync(ConfigResource.AllBrokers, cancellation)));
+    public async Task<SettingsResource> ExportClusterAsync(CancellationToken cancellation)
+    {
+        var settings = await servers.Admin.DescribeConfigsAsync(ConfigResource.AllBrokers, cancellation);
+        return new SettingsResource("", SettingDifference.Export(ConfigResource.AllBrokers, settings));
+    }
 
     public async Task<IReadOnlyList<SettingsResource>> ExportGroupsAsync(CancellationToken cancellation)
     {
@@ -30,7 +33,7 @@ internal sealed class SettingResources(ResourceServers servers)
     {
         if (wanted.Cluster is { } cluster)
         {
-            await PlanAsync("cluster", ConfigResource.AllBrokers, cluster, plan, cancellation);
+            await PlanSettingsAsync("cluster", ConfigResource.AllBrokers, cluster, plan, cancellation);
         }
 
         if (wanted.Groups is { } groups)
@@ -38,12 +41,12 @@ internal sealed class SettingResources(ResourceServers servers)
             var others = (await ExportGroupsAsync(cancellation)).ExceptBy(groups.Select(group => group.Name), group => group.Name);
             foreach (var group in groups.Concat(others.Select(other => new SettingsResource(other.Name, new Dictionary<string, Given>()))))
             {
-                await PlanAsync("group", ConfigResource.Group(group.Name), group, plan, cancellation);
+                await PlanSettingsAsync("group", ConfigResource.Group(group.Name), group, plan, cancellation);
             }
         }
     }
 
-    private async Task PlanAsync(string kind, ConfigResource owner, SettingsResource wanted, ResourcePlan plan, CancellationToken cancellation)
+    private async Task PlanSettingsAsync(string kind, ConfigResource owner, SettingsResource wanted, ResourcePlan plan, CancellationToken cancellation)
     {
         var admin = servers.Admin;
         var difference = new SettingDifference(wanted, owner, wanted.Settings, await admin.DescribeConfigsAsync(owner, cancellation), plan);

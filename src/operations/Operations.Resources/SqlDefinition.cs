@@ -22,41 +22,42 @@ internal sealed partial class SqlDefinition
     public SqlDefinition(string text)
     {
         Text = text;
-        var found = Word().Matches(text).Where(match => !match.Groups["comment"].Success && match.Value != ";").ToList();
-        _words = found.ConvertAll(match => match.Value[0] switch
-        {
-            '\'' => match.Value,
-            '`' or '"' when match.Length > 1 =>
-                match.Value[1..^1].Replace(new string(match.Value[0], 2), match.Value[..1], StringComparison.Ordinal),
-            _ => match.Value.ToUpperInvariant(),
-        });
+        var tokens = Word().Matches(text).Where(match => !match.Groups["comment"].Success && match.Value != ";").ToList();
+        _words = tokens.ConvertAll(match => NormalizeWord(match.Value));
         if (_words is ["CREATE", "OR", "REPLACE", ..])
         {
-            Remove(1, 2);
+            RemoveWords(1, 2);
         }
 
-        var kind = _words is ["CREATE", "SOURCE" or "MATERIALIZED", ..] ? 2 : 1;
-        if (_words.Skip(kind + 1).Take(3).SequenceEqual(["IF", "NOT", "EXISTS"]))
+        var kindIndex = _words is ["CREATE", "SOURCE" or "MATERIALIZED", ..] ? 2 : 1;
+        if (_words.Skip(kindIndex + 1).Take(3).SequenceEqual(["IF", "NOT", "EXISTS"]))
         {
-            _ifNotExists = found[kind + 1].Index..(found[kind + 3].Index + found[kind + 3].Length);
-            Remove(kind + 1, 3);
+            _ifNotExists = tokens[kindIndex + 1].Index..(tokens[kindIndex + 3].Index + tokens[kindIndex + 3].Length);
+            RemoveWords(kindIndex + 1, 3);
         }
 
         if (_words is ["CREATE", "MATERIALIZED", ..])
         {
             // In PostgreSQL's dialect, "orders" and public.orders both mean ORDERS.
-            _words = [.. _words.Select((word, at) => found[at].Value[0] == '"' && !word.Any(char.IsUpper) ? word.ToUpperInvariant() : word)];
+            for (var index = 0; index < _words.Count; index++)
+            {
+                var isQuoted = tokens[index].Value[0] == '"';
+                if (isQuoted && !_words[index].Any(char.IsUpper))
+                {
+                    _words[index] = _words[index].ToUpperInvariant();
+                }
+            }
         }
 
         for (var at = _words.Count - 2; at > 0; at--)
         {
             if (_words[at] == "PUBLIC" && _words[at + 1] == "." && _words[at - 1] is "VIEW" or "FROM" or "JOIN")
             {
-                Remove(at, 2);
+                RemoveWords(at, 2);
             }
         }
 
-        _afterCreate = found.ElementAtOrDefault(1)?.Index ?? 0;
+        _afterCreate = tokens.ElementAtOrDefault(1)?.Index ?? 0;
         (Kind, Name) = _words switch
         {
             ["CREATE", "STREAM" or "TABLE" or "TYPE", var name, _, ..] => (_words[1].ToLowerInvariant(), name),
@@ -69,10 +70,10 @@ internal sealed partial class SqlDefinition
             _ => ("", ""),
         };
 
-        void Remove(int at, int count)
+        void RemoveWords(int at, int count)
         {
             _words.RemoveRange(at, count);
-            found.RemoveRange(at, count);
+            tokens.RemoveRange(at, count);
         }
     }
 
@@ -112,7 +113,8 @@ internal sealed partial class SqlDefinition
                     isInFrom.Push(word == "FROM");
                 }
 
-                if (word is "FROM" or "JOIN" || (word == "," && isInFrom.Peek()))
+                var continuesFromList = word == "," && isInFrom.Peek();
+                if (word is "FROM" or "JOIN" || continuesFromList)
                 {
                     yield return next;
                 }
@@ -123,13 +125,32 @@ internal sealed partial class SqlDefinition
     public bool UsesRegistry => _words.Exists(word => word.ToUpperInvariant() is "'AVRO'" or "'PROTOBUF'" or "'JSON_SR'");
 
     /// <summary>The statement as <c>CREATE OR REPLACE</c>.</summary>
-    public string Replacing =>
-        $"CREATE OR REPLACE {(_ifNotExists is { } skipped ? Text[_afterCreate..skipped.Start] + Text[skipped.End..] : Text[_afterCreate..])}";
+    public string Replacing
+    {
+        get
+        {
+            if (_ifNotExists is { } skipped)
+            {
+                return $"CREATE OR REPLACE {Text[_afterCreate..skipped.Start]}{Text[skipped.End..]}";
+            }
+
+            return $"CREATE OR REPLACE {Text[_afterCreate..]}";
+        }
+    }
 
     public bool Mentions(string name) => _words.Contains(name);
 
     /// <summary>Ignores comments, blanks, the case of words, other names of the same type, <c>OR REPLACE</c> and <c>IF NOT EXISTS</c>.</summary>
     public bool IsSameAs(SqlDefinition other) => _words.Select(Plain).SequenceEqual(other._words.Select(Plain));
+
+    /// <summary>Keeps string literals, unquotes quoted identifiers, and converts other words to upper case.</summary>
+    private static string NormalizeWord(string token) => token[0] switch
+    {
+        '\'' => token,
+        '`' or '"' when token.Length > 1 =>
+            token[1..^1].Replace(new string(token[0], 2), token[..1], StringComparison.Ordinal),
+        _ => token.ToUpperInvariant(),
+    };
 
     private static string Plain(string word) => word switch
     {

@@ -28,14 +28,14 @@ internal sealed class SqlResources(ResourceServers servers)
             }
 
             var settings = existing.Query?.Settings.OrderBy(setting => setting.Key, StringComparer.Ordinal).ToList() ?? [];
-            statements.AddRange(settings.Select(setting => $"SET {Quoted(setting.Key)} = {Quoted(setting.Value)};"));
+            statements.AddRange(settings.Select(setting => $"SET {QuoteLiteral(setting.Key)} = {QuoteLiteral(setting.Value)};"));
             statements.Add(existing.Definition.Text);
-            statements.AddRange(settings.Select(setting => $"UNSET {Quoted(setting.Key)};"));
+            statements.AddRange(settings.Select(setting => $"UNSET {QuoteLiteral(setting.Key)};"));
         }
 
         return statements.ConvertAll(statement => new SqlResource(statement));
 
-        static string Quoted(string text) => $"'{text.Replace("'", "''", StringComparison.Ordinal)}'";
+        static string QuoteLiteral(string text) => $"'{text.Replace("'", "''", StringComparison.Ordinal)}'";
     }
 
     /// <param name="topics">The topics that exist when the statements run, with their numbers of partitions.</param>
@@ -60,25 +60,13 @@ internal sealed class SqlResources(ResourceServers servers)
         {
             var kind = stray.Definition.Kind;
             var name = stray.Definition.Name;
-            var isUsed = kind != SqlDefinition.Insert && wanted.Exists(step => kind == SqlDefinition.Type
-                ? step.Definition.Mentions(name)
-                : step.Definition.Reads.Contains(name) || step.Definition.Name == name);
-            if (isUsed && plan.Options.Prune)
+            if (plan.Options.Prune && wanted.Exists(step => IsUsedBy(stray.Definition, step.Definition)))
             {
                 plan.Reject(null, $"The {kind} {name} cannot be pruned: statements of the file use it. Add its own statement.");
             }
 
-            var statement = kind == SqlDefinition.Insert ? Terminate(stray)
-                : kind == SqlDefinition.View ? $"DROP MATERIALIZED VIEW \"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\";"
-                : $"DROP {kind.ToUpperInvariant()} {Quoted(name)};";
-            plan.Delete(
-                kind,
-                name,
-                kind == SqlDefinition.View ? "Its rows, its topic and its state are deleted."
-                    : stray.Query is null ? "Its definition is deleted."
-                    : "Its query ends, and loses its state and its position.",
-                stop => RunAsync(statement, [], stop),
-                [statement]);
+            var statement = FormatDrop(stray);
+            plan.Delete(kind, name, DescribeLoss(stray), stop => RunAsync(statement, [], stop), [statement]);
         }
 
         if (_steps.Count > 0 && plan.Options.DryRun is { } dryRun)
@@ -86,6 +74,32 @@ internal sealed class SqlResources(ResourceServers servers)
             RunDry(dryRun, existing, topics, plan);
         }
     }
+
+    private static bool IsUsedBy(SqlDefinition definition, SqlDefinition statement) => definition.Kind switch
+    {
+        SqlDefinition.Insert => false,
+        SqlDefinition.Type => statement.Mentions(definition.Name),
+        _ => statement.Reads.Contains(definition.Name) || statement.Name == definition.Name,
+    };
+
+    private static string FormatDrop(Existing existing)
+    {
+        var kind = existing.Definition.Kind;
+        var name = existing.Definition.Name;
+        return kind switch
+        {
+            SqlDefinition.Insert => Terminate(existing),
+            SqlDefinition.View => $"DROP MATERIALIZED VIEW \"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\";",
+            _ => $"DROP {kind.ToUpperInvariant()} {Quoted(name)};",
+        };
+    }
+
+    private static string DescribeLoss(Existing existing) => existing switch
+    {
+        { Definition.Kind: SqlDefinition.View } => "Its rows, its topic and its state are deleted.",
+        { Query: null } => "Its definition is deleted.",
+        _ => "Its query ends, and loses its state and its position.",
+    };
 
     private static string Quoted(string name) => $"`{name.Replace("`", "``", StringComparison.Ordinal)}`";
 
@@ -139,48 +153,67 @@ internal sealed class SqlResources(ResourceServers servers)
         var wanted = step.Definition;
         var name = step.Definition.Name;
         var before = existing.Find(deployed => Names(wanted, deployed));
-        if (before is not null && before.Definition.IsSameAs(wanted))
+        if (before is null)
+        {
+            PlanNewStatement(step, strays, plan);
+        }
+        else if (before.Definition.IsSameAs(wanted))
         {
             if (before.Query is null && wanted.Reads.Any())
             {
                 plan.AddNote($"The query of {name} was terminated, and is not started again. Drop {name} to have it created again.");
             }
         }
-        else if (before is not null && wanted.Kind == SqlDefinition.Type)
+        else if (wanted.Kind == SqlDefinition.Type)
         {
             plan.AddNote($"The type {name} stays as it is, since types cannot be replaced: {before.Definition.Text}");
         }
-        else if (before is not null && (wanted.Kind == SqlDefinition.View || before.Definition.Kind == SqlDefinition.View))
+        else if (wanted.Kind == SqlDefinition.View || before.Definition.Kind == SqlDefinition.View)
         {
             plan.Reject(step.Resource, $"A materialized view cannot be replaced. Drop {name} first, or give the new definition another name.");
         }
-        else if (before is not null)
+        else
         {
             Add(ChangeAction.Update, wanted.Kind, step with { Definition = new(wanted.Replacing) }, plan, before.Definition.Text);
         }
-        else if (wanted.Kind == SqlDefinition.Alter)
+    }
+
+    private void PlanNewStatement(Step step, List<Existing> strays, ResourcePlan plan)
+    {
+        var kind = step.Definition.Kind;
+        if (kind == SqlDefinition.Alter)
         {
             Add(ChangeAction.Update, "columns of", step, plan);
+            return;
         }
-        else
-        {
-            // An edited INSERT INTO is a new query. Beside the old one, it would write each record again.
-            foreach (var old in strays.FindAll(stray => wanted.Kind == SqlDefinition.Insert && stray.Definition.Kind == wanted.Kind
-                && stray.Definition.Name == name && stray.Definition.Reads.SequenceEqual(wanted.Reads)))
-            {
-                if (!plan.Options.Prune)
-                {
-                    plan.Reject(step.Resource, $"The query {old.Query!.Id} writes the same source into {name}. Terminate it, or use --prune.");
-                }
 
-                strays.Remove(old);
-                plan.Add(new(ChangeAction.Delete, wanted.Kind, name, [Terminate(old)], stop => RunAsync(Terminate(old), [], stop))
-                {
-                    Loss = "Its position is lost: the query that follows it begins as a new one does.",
-                });
+        if (kind == SqlDefinition.Insert)
+        {
+            TerminateReplacedInserts(step, strays, plan);
+        }
+
+        Add(ChangeAction.Create, kind, step, plan);
+    }
+
+    /// <summary>An edited INSERT INTO is a new query. Beside the old one, it would write each record again.</summary>
+    private void TerminateReplacedInserts(Step step, List<Existing> strays, ResourcePlan plan)
+    {
+        var wanted = step.Definition;
+        var name = wanted.Name;
+        var replaced = strays.FindAll(stray =>
+            stray.Definition.Kind == wanted.Kind && stray.Definition.Name == name && stray.Definition.Reads.SequenceEqual(wanted.Reads));
+        foreach (var old in replaced)
+        {
+            if (!plan.Options.Prune)
+            {
+                plan.Reject(step.Resource, $"The query {old.Query!.Id} writes the same source into {name}. Terminate it, or use --prune.");
             }
 
-            Add(ChangeAction.Create, wanted.Kind, step, plan);
+            strays.Remove(old);
+            plan.Add(new(ChangeAction.Delete, wanted.Kind, name, [Terminate(old)], stop => RunAsync(Terminate(old), [], stop))
+            {
+                Loss = "Its position is lost: the query that follows it begins as a new one does.",
+            });
         }
     }
 
@@ -192,10 +225,10 @@ internal sealed class SqlResources(ResourceServers servers)
             action,
             kind,
             step.Definition.Name,
-            before is null ? [.. Lines("", text)] : [.. Lines("was: ", before), .. Lines("now: ", text)],
+            before is null ? [.. PrefixLines("", text)] : [.. PrefixLines("was: ", before), .. PrefixLines("now: ", text)],
             stop => RunAsync(text, step.Settings, stop)));
 
-        static IEnumerable<string> Lines(string prefix, string text) => text.ReplaceLineEndings("\n").Split('\n').Select(line => prefix + line);
+        static IEnumerable<string> PrefixLines(string prefix, string text) => text.ReplaceLineEndings("\n").Split('\n').Select(line => prefix + line);
     }
 
     /// <summary>Asks the server about the settings of the statements that will run.</summary>
@@ -267,11 +300,7 @@ internal sealed class SqlResources(ResourceServers servers)
                 continue;
             }
 
-            // The dry run has neither the server's custom functions and settings, nor the registry's schemas.
-            if (dependsOnUnknown || error.StartsWith("There is no function named", StringComparison.Ordinal)
-                || error.Contains("'ksql.", StringComparison.Ordinal)
-                || (definition.UsesRegistry && error.Contains("schema", StringComparison.OrdinalIgnoreCase)
-                    && !error.Contains("upgrade", StringComparison.Ordinal)))
+            if (dependsOnUnknown || IsDryRunLimitation(definition, error))
             {
                 plan.AddNote($"The statement for {definition.Name} is checked only when the server runs it. Here it gives: {error}");
             }
@@ -282,10 +311,22 @@ internal sealed class SqlResources(ResourceServers servers)
         }
     }
 
+    /// <summary>The dry run has neither the server's custom functions and settings, nor the registry's schemas.</summary>
+    private static bool IsDryRunLimitation(SqlDefinition definition, string error)
+    {
+        var lacksFunction = error.StartsWith("There is no function named", StringComparison.Ordinal);
+        var lacksSetting = error.Contains("'ksql.", StringComparison.Ordinal);
+        var lacksSchema = definition.UsesRegistry
+            && error.Contains("schema", StringComparison.OrdinalIgnoreCase)
+            && !error.Contains("upgrade", StringComparison.Ordinal);
+        return lacksFunction || lacksSetting || lacksSchema;
+    }
+
     private async Task RunAsync(string statement, Dictionary<string, string> settings, CancellationToken cancellation)
     {
         using var sql = new SqlClient(servers.Sql());
-        await settings.Aggregate(sql, (client, setting) => client.With(setting.Key, setting.Value)).ExecuteAsync(statement, cancellation);
+        var configured = settings.Aggregate(sql, (client, setting) => client.With(setting.Key, setting.Value));
+        await configured.ExecuteAsync(statement, cancellation);
     }
 
     /// <summary>The statements that make what the server has, each after those that it needs.</summary>
@@ -298,14 +339,17 @@ internal sealed class SqlResources(ResourceServers servers)
         // The statement of an altered source has its ALTERs behind it.
         var sources = catalog.Sources.Where(source => source.Name != ProcessingLog).ToDictionary(
             source => source.Name,
-            source => SqlScript.Split(source.Statement).Select(statement => new SqlDefinition(statement.Text))
-                .Select(definition =>
-                    new Existing(definition, queries.Find(query => query.Definition.IsSource && query.Definition.Name == definition.Name)?.Query))
-                .Select(statement => statement with { Topic = source.Topic })
-                .ToList());
+            source => SqlScript.Split(source.Statement).Select(statement => ToExisting(statement.Text, source.Topic)).ToList());
         var ordered =
             Dependencies.InOrder(sources.Keys, name => sources[name].SelectMany(existing => existing.Definition.Reads).Where(sources.ContainsKey));
         return [.. types, .. ordered.SelectMany(name => sources[name]), .. queries.Where(query => query.Definition.Kind == SqlDefinition.Insert)];
+
+        Existing ToExisting(string statement, string? topic)
+        {
+            var definition = new SqlDefinition(statement);
+            var writer = queries.Find(query => query.Definition.IsSource && query.Definition.Name == definition.Name);
+            return new Existing(definition, writer?.Query, topic);
+        }
     }
 
     /// <param name="Query">The query that the statement has started; null if it has none, or that has ended.</param>

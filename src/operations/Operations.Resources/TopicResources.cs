@@ -68,25 +68,25 @@ internal sealed partial class TopicResources(ResourceServers servers)
         var byName = wanted.ToDictionary(topic => topic.Name);
         foreach (var topic in created)
         {
-            var tried = await admin.CreateTopicsAsync([topic], validateOnly: true, cancellation);
-            partitions[topic.Name] = topic.Partitions ?? Math.Max(1, tried.Values.GetValueOrDefault(topic.Name)?.Partitions ?? 1);
-            Reject(tried, name => name);
+            var validation = await admin.CreateTopicsAsync([topic], validateOnly: true, cancellation);
+            partitions[topic.Name] = topic.Partitions ?? Math.Max(1, validation.Values.GetValueOrDefault(topic.Name)?.Partitions ?? 1);
+            RejectErrors(validation, name => name);
         }
 
         // Brokers compare a new name only with the topics that exist.
-        foreach (var rivals in created.GroupBy(topic => TopicNames.CollisionKey(topic.Name), topic => topic.Name))
+        foreach (var collidingNames in created.GroupBy(topic => TopicNames.CollisionKey(topic.Name), topic => topic.Name))
         {
-            foreach (var name in rivals.Skip(1))
+            foreach (var name in collidingNames.Skip(1))
             {
-                plan.Reject(byName[name], $"The topic '{name}' collides with '{rivals.First()}': brokers do not tell '.' from '_'.");
+                plan.Reject(byName[name], $"The topic '{name}' collides with '{collidingNames.First()}': brokers do not tell '.' from '_'.");
             }
         }
 
-        Reject(await admin.CreatePartitionsAsync(grown, validateOnly: true, cancellation), name => name);
-        Reject(await admin.AlterConfigsAsync(altered, validateOnly: true, cancellation), owner => owner.Name);
+        RejectErrors(await admin.CreatePartitionsAsync(grown, validateOnly: true, cancellation), name => name);
+        RejectErrors(await admin.AlterConfigsAsync(altered, validateOnly: true, cancellation), owner => owner.Name);
         return partitions;
 
-        void Reject<T>(Results<T> results, Func<T, string> nameOf)
+        void RejectErrors<T>(Results<T> results, Func<T, string> nameOf)
             where T : notnull
         {
             foreach (var (key, error) in results.Errors)
@@ -101,13 +101,19 @@ internal sealed partial class TopicResources(ResourceServers servers)
         var others = (await ListOwnAsync(cancellation)).ExceptBy(wanted.Select(topic => topic.Name), topic => topic.Name);
         foreach (var topic in others.Where(topic => !plan.UsedTopics.Contains(topic.Name)))
         {
-            // By id, so that a topic which was made again under this name since the plan is not hit.
-            plan.Delete(
-                Kind,
-                topic.Name,
-                "All its records are deleted.",
-                stop => topic.Id == Guid.Empty ? servers.Admin.DeleteTopicAsync(topic.Name, stop) : servers.Admin.DeleteTopicAsync(topic.Id, stop));
+            plan.Delete(Kind, topic.Name, "All its records are deleted.", stop => DeleteTopicAsync(topic, stop));
         }
+    }
+
+    private Task DeleteTopicAsync(TopicListing topic, CancellationToken cancellation)
+    {
+        if (topic.Id == Guid.Empty)
+        {
+            return servers.Admin.DeleteTopicAsync(topic.Name, cancellation);
+        }
+
+        // By id, so that a topic that was created again under this name since the plan stays.
+        return servers.Admin.DeleteTopicAsync(topic.Id, cancellation);
     }
 
     /// <summary>A partition that moves has more replicas for a while.</summary>
@@ -123,11 +129,11 @@ internal sealed partial class TopicResources(ResourceServers servers)
             ChangeAction.Create,
             Kind,
             topic.Name,
-            [$"partitions: {Number(topic.Partitions)}", $"replicas: {Number(topic.Replicas)}", .. settings.Details],
+            [$"partitions: {FormatCount(topic.Partitions)}", $"replicas: {FormatCount(topic.Replicas)}", .. settings.Details],
             async stop => (await servers.Admin.CreateTopicsAsync([created], cancellation: stop)).ThrowIfFailed()));
         return created;
 
-        static string Number(int? number) => number is null ? "(default)" : $"{number}";
+        static string FormatCount(int? number) => number is null ? "(default)" : $"{number}";
     }
 
     /// <returns>The new number of partitions; null if it stays.</returns>
@@ -165,15 +171,17 @@ internal sealed partial class TopicResources(ResourceServers servers)
     /// <summary>The topics of users. Those in which brokers and services keep their state are neither exported nor pruned.</summary>
     private async Task<List<TopicListing>> ListOwnAsync(CancellationToken cancellation)
     {
-        var audits = (await servers.Admin.ListPoliciesAsync(cancellation)).Select(entry => entry.Policy.AuditTopic).ToList();
+        var auditTopics = (await servers.Admin.ListPoliciesAsync(cancellation)).Select(entry => entry.Policy.AuditTopic).ToList();
         var topics = (await servers.Admin.ListTopicsAsync(cancellation: cancellation))
-            .Where(topic => !topic.Name.StartsWith('_') && !OfWorkers.Contains(topic.Name) && !audits.Contains(topic.Name)
-                && !topic.Name.EndsWith("ksql_processing_log", StringComparison.Ordinal))
+            .Where(topic => !IsServiceTopic(topic.Name) && !auditTopics.Contains(topic.Name))
             .OrderBy(topic => topic.Name, StringComparer.Ordinal)
             .ToList();
-        var ofWorkers = await FindThoseOfWorkersAsync(topics.Select(topic => topic.Name), cancellation);
-        return topics.FindAll(topic => !ofWorkers.Contains(topic.Name));
+        var workerTopics = await FindThoseOfWorkersAsync(topics.Select(topic => topic.Name), cancellation);
+        return topics.FindAll(topic => !workerTopics.Contains(topic.Name));
     }
+
+    private static bool IsServiceTopic(string name) =>
+        name.StartsWith('_') || OfWorkers.Contains(name) || name.EndsWith("ksql_processing_log", StringComparison.Ordinal);
 
     /// <summary>
     /// Workers do not tell the names of their topics. They are taken to be three compacted ones whose names differ only in the word for their job,

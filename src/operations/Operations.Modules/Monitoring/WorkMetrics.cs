@@ -23,9 +23,12 @@ internal sealed class WorkMetrics(IClusterAccess cluster, WorkService work) : IM
         }
 
         // A service that does not respond gives no items, so that a stale state does not look current.
-        var connectors = work.Reader.ConnectorsAsync(cancellation);
-        var queries = work.Reader.QueriesAsync(cancellation);
-        (_connectors, _queries) = ((await connectors).Items, (await queries).Items);
+        var connectorsTask = work.Reader.ConnectorsAsync(cancellation);
+        var queriesTask = work.Reader.QueriesAsync(cancellation);
+        var connectors = await connectorsTask;
+        var queries = await queriesTask;
+        _connectors = connectors.Items;
+        _queries = queries.Items;
     }
 
     public void Write(MetricsText text)

@@ -33,15 +33,21 @@ public static class AccessAdministration
     /// <summary>The entity that users mean by these names.</summary>
     public static QuotaEntity EntityOf(string? user, string? clientId, string? ip)
     {
-        return new QuotaEntity(Named(user), Named(clientId), Named(ip));
+        return new QuotaEntity(ResolveDefault(user), ResolveDefault(clientId), ResolveDefault(ip));
 
-        static string? Named(string? name) => name is Default ? QuotaEntity.Default : name;
+        static string? ResolveDefault(string? name) => name is Default ? QuotaEntity.Default : name;
     }
 
     /// <summary>The names of the quotas that an entity can have.</summary>
-    public static IReadOnlyList<string> QuotasOf(QuotaEntity entity) => entity.Ip is null
-        ? [QuotaKeys.ProducerByteRate, QuotaKeys.ConsumerByteRate, QuotaKeys.RequestPercentage, QuotaKeys.ControllerMutationRate]
-        : [QuotaKeys.ConnectionCreationRate];
+    public static IReadOnlyList<string> QuotasOf(QuotaEntity entity)
+    {
+        if (entity.Ip is not null)
+        {
+            return [QuotaKeys.ConnectionCreationRate];
+        }
+
+        return [QuotaKeys.ProducerByteRate, QuotaKeys.ConsumerByteRate, QuotaKeys.RequestPercentage, QuotaKeys.ControllerMutationRate];
+    }
 
     /// <summary>Says where the names of a quota most likely do not mean what their author meant.</summary>
     public static IEnumerable<string> WarningsFor(QuotaEntity entity) =>
@@ -78,19 +84,26 @@ public static class AccessAdministration
         }
 
         /// <summary>Deletes this rule and no other.</summary>
-        public async Task DeleteRuleAsync(AclRule rule, CancellationToken cancellation = default) =>
-            (await admin.DeleteAclsAsync(
-                [new(rule.ResourceType, rule.ResourceName, rule.Principal, rule.Operation, rule.Permission, rule.Pattern, rule.Host)],
-                cancellation).ConfigureAwait(false)).ThrowIfFailed();
+        public async Task DeleteRuleAsync(AclRule rule, CancellationToken cancellation = default)
+        {
+            var filter = new AclFilter(rule.ResourceType, rule.ResourceName, rule.Principal, rule.Operation, rule.Permission, rule.Pattern, rule.Host);
+            var results = await admin.DeleteAclsAsync([filter], cancellation).ConfigureAwait(false);
+            results.ThrowIfFailed();
+        }
 
         /// <summary>Whether brokers may leave resources of a type out of the lists that this client gets.</summary>
-        /// <remarks>Asks nothing that could be refused, since a rejection would stand in the audit.</remarks>
+        /// <remarks>Sends no request that could be denied, since a denial would appear in the audit log.</remarks>
         public async Task<bool> MayHideAsync(AclResourceType type, CancellationToken cancellation = default)
         {
             var cluster = await admin.DescribeClusterAsync(includeAuthorizedOperations: true, cancellation: cancellation).ConfigureAwait(false);
-            if (cluster.AuthorizedOperations is not { } allowed || !allowed.Contains(AclOperation.Describe))
+            if (cluster.AuthorizedOperations is not { } allowed)
             {
-                return cluster.AuthorizedOperations is not null;
+                return false;
+            }
+
+            if (!allowed.Contains(AclOperation.Describe))
+            {
+                return true;
             }
 
             // A client that may describe the cluster sees all groups. Topics and transactional ids need rights of their own.
@@ -137,15 +150,18 @@ public static class AccessAdministration
                 .ToDictionary(user => $"User:{user.Key}",
                     user => (Name: user.Key, Mechanisms: user.Value.Select(credential => credential.Mechanism).ToList()));
             var rules = (await admin.FindRulesAsync([new()], cancellation).ConfigureAwait(false) ?? []).ToLookup(rule => rule.Principal);
-            var supers = (await admin.ListPoliciesAsync(cancellation).ConfigureAwait(false)).SelectMany(entry => entry.Policy.SuperUsers).ToHashSet();
-            return
-            [
-                .. passwords.Keys.Union(rules.Select(ofOne => ofOne.Key)).Union(supers).Except([AccessRule.Everyone, AccessRule.EveryMember])
-                    .Select(principal => (Principal: principal, Password: passwords.GetValueOrDefault(principal, (RuleText.UserOf(principal), []))))
-                    .Select(entry => new KnownUser(
-                        entry.Password.Name, entry.Password.Mechanisms, rules[entry.Principal].Count(), supers.Contains(entry.Principal)))
-                    .OrderBy(user => user.Name, StringComparer.Ordinal)
-            ];
+            var superUsers = (await admin.ListPoliciesAsync(cancellation).ConfigureAwait(false)).SelectMany(entry => entry.Policy.SuperUsers).ToHashSet();
+            var principals = passwords.Keys
+                .Union(rules.Select(group => group.Key))
+                .Union(superUsers)
+                .Except([AccessRule.Everyone, AccessRule.EveryMember]);
+            return [.. principals.Select(DescribeUser).OrderBy(user => user.Name, StringComparer.Ordinal)];
+
+            KnownUser DescribeUser(string principal)
+            {
+                var (name, mechanisms) = passwords.GetValueOrDefault(principal, (RuleText.UserOf(principal), []));
+                return new KnownUser(name, mechanisms, rules[principal].Count(), superUsers.Contains(principal));
+            }
         }
 
         /// <summary>Adds a user, or changes its password.</summary>
@@ -169,17 +185,19 @@ public static class AccessAdministration
             }
 
             var policies = await admin.ListPoliciesAsync(cancellation).ConfigureAwait(false);
-            string?[] warnings =
-            [
-                policies.Any(policy => policy.Policy.SuperUsers.Contains($"User:{user}"))
-                    ? $"{user} is one of super.users, which may do everything."
-                    : null,
-                users.Count == 1
-                    ? "It is the last user with a password: a cluster without any makes that of milena.add-scram again, "
-                        + "where its nodes have this setting."
-                    : null,
-            ];
-            return [.. warnings.OfType<string>()];
+            var warnings = new List<string>();
+            if (policies.Any(policy => policy.Policy.SuperUsers.Contains($"User:{user}")))
+            {
+                warnings.Add($"{user} is one of super.users, which may do everything.");
+            }
+
+            if (users.Count == 1)
+            {
+                warnings.Add("It is the last user with a password: a cluster without any makes that of milena.add-scram again, "
+                    + "where its nodes have this setting.");
+            }
+
+            return warnings;
         }
 
         /// <summary>Deletes all passwords of a user. Its rules and quotas stay.</summary>

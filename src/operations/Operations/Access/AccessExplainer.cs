@@ -60,12 +60,19 @@ public sealed class AccessExplainer
         }
 
         var policies = await PoliciesForAsync(admin, PrincipalOf(query), cancellation).ConfigureAwait(false);
-        var inquiry = new AccessExplainer(query, rules, policies is [var first, ..] ? first.Policy : RulesAlone);
-        var result = inquiry.Respond();
+        var firstPolicy = policies.Count > 0 ? policies[0].Policy : RulesAlone;
+        var explainer = new AccessExplainer(query, rules, firstPolicy);
+        var result = explainer.Respond();
         var notes = result.Notes.ToList();
-        notes.AddRange(policies.Skip(1).Where(policy => new AccessExplainer(query, rules, policy.Policy).IsAllowed != result.IsAllowed)
-            .Select(policy => $"Broker {policy.Broker} responds differently from broker {policies[0].Broker}: give all brokers the same settings"
-                + (policy.Policy.Directory is null ? "." : ", and check that both reach the directory.")));
+        foreach (var (broker, policy) in policies.Skip(1))
+        {
+            if (new AccessExplainer(query, rules, policy).IsAllowed != result.IsAllowed)
+            {
+                var ending = policy.Directory is null ? "." : ", and check that both reach the directory.";
+                notes.Add($"Broker {broker} responds differently from broker {policies[0].Broker}: give all brokers the same settings{ending}");
+            }
+        }
+
         if (policies.Count == 0)
         {
             notes.Add($"The brokers do not show you {AccessPolicy.SuperUsersSetting} and {AccessPolicy.AllowWithoutRuleSetting}, "
@@ -73,10 +80,15 @@ public sealed class AccessExplainer
             result = result with { Summary = $"By the ACLs alone, {result.Summary}" };
         }
 
-        if (!result.IsAllowed && inquiry._client.Principal is { Type: "User" } user && user != Principal.Anonymous && !inquiry.Memberships.Any()
-            && await admin.DescribeScramUsersAsync(cancellation).ConfigureAwait(false) is { Count: > 0 } users && !users.ContainsKey(user.Name))
+        var user = explainer._client.Principal;
+        var isNamedUser = user.Type == "User" && user != Principal.Anonymous;
+        if (!result.IsAllowed && isNamedUser && !explainer.Memberships.Any())
         {
-            notes.Add($"No user '{user.Name}' has a password in the cluster. Check the name, unless the client authenticates in another way.");
+            var users = await admin.DescribeScramUsersAsync(cancellation).ConfigureAwait(false);
+            if (users.Count > 0 && !users.ContainsKey(user.Name))
+            {
+                notes.Add($"No user '{user.Name}' has a password in the cluster. Check the name, unless the client authenticates in another way.");
+            }
         }
 
         return result with { Notes = notes };
@@ -98,23 +110,37 @@ public sealed class AccessExplainer
         var described = await admin.DescribeConfigsAsync(
             [.. policies.Select(policy => ConfigResource.Broker(policy.Broker))], [name], cancellation: cancellation).ConfigureAwait(false);
         described.ThrowIfFailed();
-        return [.. policies.Select(policy => (policy.Broker, policy.Policy with { Directory = ReportOf(policy.Broker) }))];
+        return [.. policies.Select(policy => (policy.Broker, policy.Policy with { Directory = ParseGroupsReport(policy.Broker) }))];
 
-        GroupsReport? ReportOf(int broker) =>
-            NodeReports.Join(name, piece => described.Values[ConfigResource.Broker(broker)].GetValueOrDefault(piece)?.Value) is { } text
-                ? GroupsReport.Parse(text)
-                : null;
+        GroupsReport? ParseGroupsReport(int broker)
+        {
+            var text = NodeReports.Join(name, piece => described.Values[ConfigResource.Broker(broker)].GetValueOrDefault(piece)?.Value);
+            return text is null ? null : GroupsReport.Parse(text);
+        }
     }
 
     private static bool IsForGroup(string principal) => Principal.Parse(principal).Type == Principal.GroupType;
 
     private static string SpellingOf(IPAddress address) => (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).ToString();
 
-    private static string SummaryOf(AccessQuery query, bool isAllowed) =>
-        $"{AccessGrant.PrincipalOf(query.User)}{(query.Host is null ? "" : $" at {query.Host}")} may{(isAllowed ? "" : " not")} "
-        + $"{(query.Produces ? "produce to" : "consume from")} the topic '{query.Topic}'"
-        + (query.Group is null ? "" : $" with the group '{query.Group}'")
-        + (query.TransactionalId is null ? "." : $" under the transactional id '{query.TransactionalId}'.");
+    private static string SummaryOf(AccessQuery query, bool isAllowed)
+    {
+        var host = query.Host is null ? "" : $" at {query.Host}";
+        var negation = isAllowed ? "" : " not";
+        var action = query.Produces ? "produce to" : "consume from";
+        var summary = $"{AccessGrant.PrincipalOf(query.User)}{host} may{negation} {action} the topic '{query.Topic}'";
+        if (query.Group is not null)
+        {
+            summary += $" with the group '{query.Group}'";
+        }
+
+        if (query.TransactionalId is not null)
+        {
+            summary += $" under the transactional id '{query.TransactionalId}'";
+        }
+
+        return summary + ".";
+    }
 
     // The enumerations of the client and of the broker both have Kafka's numbers.
     private static AccessRule ToBroker(AclRule rule) => new(
@@ -136,19 +162,15 @@ public sealed class AccessExplainer
     {
         var decisions = Decisions.ToList();
         var isAllowed = decisions.TrueForAll(decision => decision.Decision.IsAllowed);
-        // The fix is then the directory, and no change of rules.
-        var fixes = IsDirectoryUnreachable && _rules.Any(rule => IsForGroup(rule.Principal)) ? [] : FixesOf(decisions);
-        return new AccessResult(
-            isAllowed,
-            SummaryOf(_query, isAllowed),
-            [
-                .. decisions.Select(decision => new AccessCheck(
-                    $"{AccessGrant.WordOf(decision.Need.Operation)} on {RuleText.ResourceOf(decision.Need)}",
-                    decision.Decision.IsAllowed,
-                    ReasonOf(decision.Need, decision.Decision)))
-            ],
-            fixes,
-            [.. NotesOn(isAllowed, fixes)]);
+
+        // If ACLs name groups and the directory is unreachable, the directory needs the fix, not the ACLs.
+        var needsDirectory = IsDirectoryUnreachable && _rules.Any(rule => IsForGroup(rule.Principal));
+        var fixes = needsDirectory ? [] : FixesOf(decisions);
+        var checks = decisions.Select(decision => new AccessCheck(
+            $"{AccessGrant.WordOf(decision.Need.Operation)} on {RuleText.ResourceOf(decision.Need)}",
+            decision.Decision.IsAllowed,
+            ReasonOf(decision.Need, decision.Decision)));
+        return new AccessResult(isAllowed, SummaryOf(_query, isAllowed), [.. checks], fixes, [.. NotesOn(isAllowed, fixes)]);
     }
 
     private AccessDecision Decide(AclRule need, IEnumerable<AclRule> rules)
@@ -176,44 +198,73 @@ public sealed class AccessExplainer
     };
 
     /// <summary>Rules that would allow it if they were read as their authors most likely meant them.</summary>
-    private IEnumerable<string> NearMissesOf(AclRule need) =>
-        from rule in _rules
-        where rule.Permission == AclPermission.Allow && rule.ResourceType == need.ResourceType
-        let isOtherCase = rule.Principal != need.Principal && rule.Principal.Equals(need.Principal, StringComparison.OrdinalIgnoreCase)
-        let hasStar = rule.ResourceName is [_, .., '*']
-        where isOtherCase || hasStar || rule.Host != "*"
-        let meant = rule with
+    private IEnumerable<string> NearMissesOf(AclRule need)
+    {
+        foreach (var rule in _rules.Where(rule => rule.Permission == AclPermission.Allow && rule.ResourceType == need.ResourceType))
         {
-            Principal = isOtherCase ? need.Principal : rule.Principal,
-            ResourceName = hasStar ? rule.ResourceName[..^1] : rule.ResourceName,
-            Pattern = hasStar ? AclPattern.Prefixed : rule.Pattern,
-            Host = "*",
+            // All likely mistakes are corrected, and the last one found is reported.
+            var corrected = rule;
+            string? mistake = null;
+            if (rule.Host != "*")
+            {
+                corrected = corrected with { Host = "*" };
+                mistake = "it is for that host only.";
+            }
+
+            if (rule.Principal != need.Principal && rule.Principal.Equals(need.Principal, StringComparison.OrdinalIgnoreCase))
+            {
+                corrected = corrected with { Principal = need.Principal };
+                mistake = "capital and small letters differ.";
+            }
+
+            if (rule.ResourceName is [_, .., '*'])
+            {
+                corrected = corrected with { ResourceName = rule.ResourceName[..^1], Pattern = AclPattern.Prefixed };
+                mistake = "its * is no wildcard.";
+            }
+
+            if (mistake is not null && _policy.Applies(ToBroker(corrected), _client, (Operation)need.Operation, ResourceOf(need)))
+            {
+                yield return $"The ACL \"{RuleText.Of(rule)}\" does not apply: {mistake}";
+            }
         }
-        where _policy.Applies(ToBroker(meant), _client, (Operation)need.Operation, ResourceOf(need))
-        select $"The ACL \"{RuleText.Of(rule)}\" does not apply: "
-            + (hasStar ? "its * is no wildcard." : isOtherCase ? "capital and small letters differ." : "it is for that host only.");
+    }
 
     private List<AccessFix> FixesOf(List<(AclRule Need, AccessDecision Decision)> decisions)
     {
         var denying = decisions.Where(decision => !decision.Decision.IsAllowed).SelectMany(decision => decision.Decision.Rules).Select(ToClient)
             .Distinct().ToList();
         // A client may still lack a rule that allows, once the rules that deny are gone.
-        var left = _rules.Except(denying).ToList();
+        var remainingRules = _rules.Except(denying).ToList();
         // A user whose rules name hosts is not meant to come from everywhere.
-        var isBound = left.Exists(rule => rule is { Permission: AclPermission.Allow, Host: not "*" } && rule.Principal == $"{_client.Principal}");
-        var missing = _query.Needs.Where(need => !Decide(need, left).IsAllowed)
-            .Select(need => isBound && _query.Host is { } host ? need with { Host = host } : need)
+        var isBoundToHosts = remainingRules.Exists(rule => rule is { Permission: AclPermission.Allow, Host: not "*" } && rule.Principal == $"{_client.Principal}");
+        var missing = _query.Needs.Where(need => !Decide(need, remainingRules).IsAllowed)
+            .Select(need => isBoundToHosts && _query.Host is { } host ? need with { Host = host } : need)
             .ToList();
-        return missing.TrueForAll(need => Decide(need, [.. left, need]).IsAllowed)
-            ? [.. denying.Concat(missing).Select(rule => new AccessFix(rule))]
-            : [];
+        if (!missing.TrueForAll(need => Decide(need, [.. remainingRules, need]).IsAllowed))
+        {
+            return [];
+        }
+
+        return [.. denying.Concat(missing).Select(rule => new AccessFix(rule))];
+    }
+
+    private static bool IsBroadRule(AclRule rule) =>
+        IsForGroup(rule.Principal)
+        || rule is { Principal: AccessRule.Everyone } or { ResourceName: AccessRule.Any } or { Pattern: AclPattern.Prefixed };
+
+    private bool MayApplyToClient(AclRule rule) =>
+        rule.Principal == AccessRule.Everyone || rule.Principal == $"{_client.Principal}" || IsForGroup(rule.Principal);
+
+    private bool IsAllowedAsMember(string group)
+    {
+        var query = _query with { MemberOf = [.. _query.MemberOf, Principal.Parse(group).Name] };
+        return new AccessExplainer(query, _rules, _policy).IsAllowed;
     }
 
     private IEnumerable<string> NotesOn(bool isAllowed, List<AccessFix> fixes)
     {
-        foreach (var rule in fixes.Where(fix => fix.Deletes).Select(fix => fix.Rule)
-            .Where(rule => IsForGroup(rule.Principal)
-                || rule is { Principal: AccessRule.Everyone } or { ResourceName: AccessRule.Any } or { Pattern: AclPattern.Prefixed }))
+        foreach (var rule in fixes.Where(fix => fix.Deletes).Select(fix => fix.Rule).Where(IsBroadRule))
         {
             yield return $"The ACL \"{RuleText.Of(rule)}\" holds for more than this request. Deleting it lifts all that it denies.";
         }
@@ -228,9 +279,13 @@ public sealed class AccessExplainer
             yield return "A consumer in a group also needs read on that group. Name the group to check this too.";
         }
 
-        var hosts = _query.Host is not null ? [] : _rules
-            .Where(rule => RuleText.IsAddress(rule.Host)
-                && (rule.Principal == AccessRule.Everyone || rule.Principal == $"{_client.Principal}" || IsForGroup(rule.Principal)))
+        if (_query.Host is not null)
+        {
+            yield break;
+        }
+
+        var hosts = _rules
+            .Where(rule => RuleText.IsAddress(rule.Host) && MayApplyToClient(rule))
             .Select(rule => rule.Host)
             .Distinct()
             .Where(host => new AccessExplainer(_query with { Host = host }, _rules, _policy).IsAllowed != isAllowed)
@@ -258,9 +313,7 @@ public sealed class AccessExplainer
         var others = _rules.Where(rule => _query.Needs.Any(need => InForceFor(need).Takes(ToBroker(rule)))).Select(rule => rule.Principal)
             .Union(_policy.SuperUsers)
             .Where(IsForGroup)
-            .Where(group =>
-                new AccessExplainer(_query with { MemberOf = [.. _query.MemberOf, Principal.Parse(group).Name] }, _rules, _policy).IsAllowed
-                != isAllowed)
+            .Where(group => IsAllowedAsMember(group) != isAllowed)
             .ToList();
         if (others.Count > 0)
         {

@@ -1,3 +1,4 @@
+using System.Text;
 using Milena.Client;
 using Milena.Model;
 
@@ -52,10 +53,21 @@ public static class AccessGrant
     public static string PrincipalOf(string user) => user.Contains(':') ? user : $"User:{user}";
 
     /// <summary>As users write an operation: <c>describe-configs</c>.</summary>
-    public static string WordOf(AclOperation operation) =>
-        string.Concat(
-            operation.ToString()
-                .Select((letter, index) => char.IsUpper(letter) ? $"{(index > 0 ? "-" : "")}{char.ToLowerInvariant(letter)}" : $"{letter}"));
+    public static string WordOf(AclOperation operation)
+    {
+        var word = new StringBuilder();
+        foreach (var letter in operation.ToString())
+        {
+            if (char.IsUpper(letter) && word.Length > 0)
+            {
+                word.Append('-');
+            }
+
+            word.Append(char.ToLowerInvariant(letter));
+        }
+
+        return word.ToString();
+    }
 
     /// <summary>The rules that allow or deny a user the operations on each of the resources.</summary>
     /// <exception cref="FormatException">A word is no operation, or there is no resource that it could be for.</exception>
@@ -70,16 +82,17 @@ public static class AccessGrant
         var rules = new List<AclRule>();
         foreach (var word in words)
         {
-            var before = rules.Count;
+            var countBefore = rules.Count;
             foreach (var (type, name, pattern) in scope.Resources)
             {
                 rules.AddRange(
                     OperationsOf(word, type).Select(operation => new AclRule(type, name, PrincipalOf(user), operation, permission, pattern, host)));
             }
 
-            if (rules.Count == before)
+            if (rules.Count == countBefore)
             {
-                throw new FormatException($"'{word}' needs {(word == Produce ? "a topic or a transactional id" : "a topic or a group")}.");
+                var needed = word == Produce ? "a topic or a transactional id" : "a topic or a group";
+                throw new FormatException($"'{word}' needs {needed}.");
             }
         }
 
@@ -92,13 +105,21 @@ public static class AccessGrant
         (Produce, AclResourceType.TransactionalId) => [AclOperation.Write],
         (Consume, AclResourceType.Topic or AclResourceType.Group) => [AclOperation.Read],
         (Produce or Consume, _) => [],
-        _
-            when Operations
-                .Where(operation =>
-                    WordOf(operation) == word.ToLowerInvariant() || operation.ToString().Equals(word, StringComparison.OrdinalIgnoreCase))
-                .ToList() is [var aclOperation] =>
-            [aclOperation],
-        _ => throw new FormatException(
-            $"'{word}' is nothing that can be allowed. There are: {string.Join(", ", Words)}.{Spelling.Suggest(word, Words)}"),
+        _ => [ParseOperation(word)],
     };
+
+    private static AclOperation ParseOperation(string word)
+    {
+        var matches = Operations
+            .Where(operation =>
+                WordOf(operation) == word.ToLowerInvariant() || operation.ToString().Equals(word, StringComparison.OrdinalIgnoreCase))
+            .ToList();
+        if (matches.Count != 1)
+        {
+            throw new FormatException(
+                $"'{word}' is nothing that can be allowed. There are: {string.Join(", ", Words)}.{Spelling.Suggest(word, Words)}");
+        }
+
+        return matches[0];
+    }
 }

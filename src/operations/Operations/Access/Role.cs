@@ -14,11 +14,11 @@ public sealed record Role(string Name, string Summary, bool IsForCluster, IReadO
     /// <summary>The wider roles first.</summary>
     public static IReadOnlyList<Role> Predefined { get; } =
     [
-        Of("SystemAdmin", "do everything", true, topic: [All], group: [All], transaction: [All], cluster: [All]),
+        Of("SystemAdmin", "do everything", isForCluster: true, topic: [All], group: [All], transaction: [All], cluster: [All]),
         Of(
             "ClusterAdmin",
             "manage topics, groups, brokers, users and ACLs",
-            true,
+            isForCluster: true,
             topic: [Create, Delete, Alter, AlterConfigs],
             group: [Delete, AlterConfigs],
             transaction: [Describe],
@@ -26,22 +26,22 @@ public sealed record Role(string Name, string Summary, bool IsForCluster, IReadO
         Of(
             "Operator",
             "see everything but records, and change nothing",
-            true,
+            isForCluster: true,
             topic: [Describe, DescribeConfigs],
             group: [Describe, DescribeConfigs],
             transaction: [Describe],
             cluster: [Describe, DescribeConfigs]),
-        Of("ResourceOwner", "do everything with its resources", false, topic: [All], group: [All], transaction: [All], cluster: []),
+        Of("ResourceOwner", "do everything with its resources", isForCluster: false, topic: [All], group: [All], transaction: [All], cluster: []),
         Of(
             "DeveloperManage",
             "create and delete, without reading or writing",
-            false,
+            isForCluster: false,
             topic: [Create, Delete, DescribeConfigs],
             group: [Delete],
             transaction: [Describe],
             cluster: [Create, DescribeConfigs]),
-        Of("DeveloperWrite", "produce", false, topic: [Write], group: [], transaction: [Write], cluster: [IdempotentWrite]),
-        Of("DeveloperRead", "consume", false, topic: [Read], group: [Read], transaction: [Describe], cluster: []),
+        Of("DeveloperWrite", "produce", isForCluster: false, topic: [Write], group: [], transaction: [Write], cluster: [IdempotentWrite]),
+        Of("DeveloperRead", "consume", isForCluster: false, topic: [Read], group: [Read], transaction: [Describe], cluster: []),
     ];
 
     /// <exception cref="FormatException">There is no such role.</exception>
@@ -60,7 +60,8 @@ public sealed record Role(string Name, string Summary, bool IsForCluster, IReadO
             throw new FormatException($"{Name} is for the whole cluster, and cannot be limited to some resources.");
         }
 
-        var resources = (IsForCluster ? Everything : scope).Resources.ToList();
+        var effectiveScope = IsForCluster ? Everything : scope;
+        var resources = effectiveScope.Resources.ToList();
         if (resources.Count == 0 || resources.Exists(resource => !Rights.ContainsKey(resource.Type)))
         {
             throw new FormatException($"{Name} is granted on resources of these kinds: {string.Join(", ", Rights.Keys.Select(RuleText.WordOf))}.");
@@ -77,12 +78,15 @@ public sealed record Role(string Name, string Summary, bool IsForCluster, IReadO
 
     private static Role Of(
         string name, string summary, bool isForCluster,
-        AclOperation[] topic, AclOperation[] group, AclOperation[] transaction, AclOperation[] cluster) =>
-        new(name, summary, isForCluster, new Dictionary<AclResourceType, AclOperation[]>
+        AclOperation[] topic, AclOperation[] group, AclOperation[] transaction, AclOperation[] cluster)
+    {
+        var rights = new Dictionary<AclResourceType, AclOperation[]>
         {
             [AclResourceType.Topic] = topic,
             [AclResourceType.Group] = group,
             [AclResourceType.TransactionalId] = transaction,
             [AclResourceType.Cluster] = cluster,
-        }.Where(pair => pair.Value.Length > 0).ToDictionary());
+        };
+        return new Role(name, summary, isForCluster, rights.Where(pair => pair.Value.Length > 0).ToDictionary());
+    }
 }

@@ -14,20 +14,20 @@ public sealed record RoleBinding(Role Role, IReadOnlyList<AclRule> Rules)
     public static IReadOnlyList<RoleBinding> In(IEnumerable<AclRule> rules)
     {
         var bindings = new List<RoleBinding>();
-        foreach (var ofOne in rules.Where(rule => rule is { Permission: AclPermission.Allow, Host: "*" }).GroupBy(rule => rule.Principal))
+        foreach (var principalRules in rules.Where(rule => rule is { Permission: AclPermission.Allow, Host: "*" }).GroupBy(rule => rule.Principal))
         {
-            var held = ofOne.ToHashSet();
-            var explained = new HashSet<AclRule>();
-            var resources = ofOne.DistinctBy(rule => (rule.ResourceType, rule.ResourceName, rule.Pattern)).ToList();
+            var grantedRules = principalRules.ToHashSet();
+            var coveredRules = new HashSet<AclRule>();
+            var resources = principalRules.DistinctBy(rule => (rule.ResourceType, rule.ResourceName, rule.Pattern)).ToList();
             foreach (var role in Role.Predefined)
             {
                 var candidates = role.IsForCluster
-                    ? [role.RulesFor(ofOne.Key, new())]
+                    ? [role.RulesFor(principalRules.Key, new())]
                     : resources.ConvertAll<IReadOnlyList<AclRule>>(resource => [.. role.RulesOn(resource)]);
-                foreach (var needed in candidates.Where(needed => held.IsSupersetOf(needed) && !explained.IsSupersetOf(needed)))
+                foreach (var needed in candidates.Where(needed => grantedRules.IsSupersetOf(needed) && !coveredRules.IsSupersetOf(needed)))
                 {
                     bindings.Add(new RoleBinding(role, needed));
-                    explained.UnionWith(needed);
+                    coveredRules.UnionWith(needed);
                 }
             }
         }

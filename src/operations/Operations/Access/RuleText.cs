@@ -44,34 +44,32 @@ public static class RuleText
     /// <summary>A principal as users type it: without <c>User:</c>, where <see cref="AccessGrant.PrincipalOf"/> adds that again.</summary>
     public static string UserOf(string principal) => principal.Split(':') is ["User", var name] ? name : principal;
 
-    /// <summary>Says where a valid rule most likely does not mean what its author meant. Brokers take such a rule without a word.</summary>
+    /// <summary>Says where a valid rule most likely does not mean what its author meant. Brokers accept such a rule silently.</summary>
     /// <param name="prefixed">How the user asks for a prefix, such as <c>--prefixed</c>.</param>
     public static IEnumerable<string> WarningsFor(AclRule rule, string prefixed)
     {
         var name = rule.ResourceName;
-        var type = WordOf(rule.ResourceType);
-        if (name != "*" && name.IndexOf('*') is >= 0 and var star)
+        if (name != "*" && name.Contains('*'))
         {
-            yield return $"The * in '{name}' is no wildcard: the ACL is only for "
-                + (rule.Pattern == AclPattern.Prefixed ? $"{type}s that begin with these very characters. " : $"a {type} with this very name. ")
-                + (name[..star].TrimEnd() is { Length: > 0 } start
-                    ? $"For all {type}s that begin with '{start}', write '{start}' with {prefixed}."
-                    : $"ACLs are for a whole name, for the beginning of names ({prefixed}), or with * alone for all.");
+            yield return DescribeLiteralStar(rule, prefixed);
         }
-        else if (rule is { ResourceType: AclResourceType.Topic, ResourceName: not "*" }
-            && !TopicNames.TryValidate(name.StartsWith('.') && rule.Pattern == AclPattern.Prefixed ? $"{name}a" : name, out var reason))
+        else if (rule is { ResourceType: AclResourceType.Topic, ResourceName: not "*" })
         {
-            yield return $"The ACL for '{name}' fits no topic. {reason}";
+            // "." and ".." are no topic names, but they are valid prefixes.
+            var sampleName = name.StartsWith('.') && rule.Pattern == AclPattern.Prefixed ? $"{name}a" : name;
+            if (!TopicNames.TryValidate(sampleName, out var reason))
+            {
+                yield return $"The ACL for '{name}' fits no topic. {reason}";
+            }
         }
 
         if (rule.Principal.Contains('*') && rule.Principal is not (AccessRule.Everyone or AccessRule.EveryMember))
         {
             yield return $"The * in '{rule.Principal}' is no wildcard: an ACL is for one user, or with * alone for all.";
         }
-        else if (rule.Principal.Split(':')[0] is var kind
-            && Array.Find(["User", "Group"], known => known != kind && known.Equals(kind, StringComparison.OrdinalIgnoreCase)) is { } meant)
+        else if (CorrectTypeCase(rule.Principal) is { } corrected)
         {
-            yield return $"The ACL for '{rule.Principal}' fits no user: write {meant}{rule.Principal[kind.Length..]}.";
+            yield return $"The ACL for '{rule.Principal}' fits no user: write {corrected}.";
         }
 
         if (rule.Host != "*" && !IsAddress(rule.Host))
@@ -83,12 +81,52 @@ public static class RuleText
     /// <summary>Brokers compare hosts as text, so a short form of IPv4 such as <c>10.1</c> does not count.</summary>
     internal static bool IsAddress(string host) => IPAddress.TryParse(host, out var address) && (host.Contains(':') || address.ToString() == host);
 
-    private static string OptionsOf(AclRule rule) => rule.ResourceType == AclResourceType.Cluster
-        ? "--cluster"
-        : $"--{WordOf(rule.ResourceType).Replace(' ', '-')} {Quote(rule.ResourceName)}{(rule.Pattern == AclPattern.Prefixed ? " --prefixed" : "")}";
+    private static string DescribeLiteralStar(AclRule rule, string prefixed)
+    {
+        var name = rule.ResourceName;
+        var type = WordOf(rule.ResourceType);
+        var scope = rule.Pattern switch
+        {
+            AclPattern.Prefixed => $"{type}s that begin with these very characters. ",
+            _ => $"a {type} with this very name. ",
+        };
+        var problem = $"The * in '{name}' is no wildcard: the ACL is only for {scope}";
+        var start = name[..name.IndexOf('*')].TrimEnd();
+        if (start.Length > 0)
+        {
+            return problem + $"For all {type}s that begin with '{start}', write '{start}' with {prefixed}.";
+        }
+
+        return problem + $"ACLs are for a whole name, for the beginning of names ({prefixed}), or with * alone for all.";
+    }
+
+    /// <returns><c>User:alice</c> for <c>user:alice</c>; null unless the principal's type has the wrong case.</returns>
+    private static string? CorrectTypeCase(string principal)
+    {
+        var type = principal.Split(':')[0];
+        var correctType = Array.Find(["User", "Group"], known => known != type && known.Equals(type, StringComparison.OrdinalIgnoreCase));
+        return correctType is null ? null : correctType + principal[type.Length..];
+    }
+
+    private static string OptionsOf(AclRule rule)
+    {
+        if (rule.ResourceType == AclResourceType.Cluster)
+        {
+            return "--cluster";
+        }
+
+        var patternOption = rule.Pattern == AclPattern.Prefixed ? " --prefixed" : "";
+        return $"--{WordOf(rule.ResourceType).Replace(' ', '-')} {Quote(rule.ResourceName)}{patternOption}";
+    }
 
     /// <summary>One word for a POSIX shell.</summary>
-    private static string Quote(string word) => word.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-' or ':')
-        ? word
-        : $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+    private static string Quote(string word)
+    {
+        if (word.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '.' or '_' or '-' or ':'))
+        {
+            return word;
+        }
+
+        return $"'{word.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+    }
 }

@@ -85,7 +85,9 @@ public sealed class ClusterHistory : IAsyncDisposable
 
             _surveyedAt = _time.GetTimestamp();
             FollowWallClock();
-            return _latest = Add(survey);
+            var recorded = Add(survey);
+            _latest = recorded;
+            return recorded;
         }
         finally
         {
@@ -126,7 +128,15 @@ public sealed class ClusterHistory : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    private static TimeSpan Clamp(TimeSpan time, TimeSpan least, TimeSpan max) => time < least ? least : time > max ? max : time;
+    private static TimeSpan Clamp(TimeSpan time, TimeSpan min, TimeSpan max)
+    {
+        if (time < min)
+        {
+            return min;
+        }
+
+        return time > max ? max : time;
+    }
 
     /// <summary>Moves the history by as much as the wall clock was set, so that rates are over the time that has really passed.</summary>
     private void FollowWallClock()
@@ -157,22 +167,7 @@ public sealed class ClusterHistory : IAsyncDisposable
     {
         if (_latest is { } before && survey.At > before.At)
         {
-            var written = survey.Since(before);
-            lock (_totals)
-            {
-                // The history begins with the first measurement. Later, what was counted is nearer to the truth than a gap, which shows as 0.
-                if (written.IsMeasured || _totals.Count > 0)
-                {
-                    _totals.Enqueue(new Total(
-                        before.At, survey.At,
-                        written.Topics.Sum(topic => topic.RecordsPerSecond ?? 0), written.Topics.Sum(topic => topic.BytesPerSecond ?? 0)));
-                }
-
-                while (_totals.Count > MaxTotals || (_totals.TryPeek(out var oldest) && oldest.Until < survey.At - Length))
-                {
-                    _totals.Dequeue();
-                }
-            }
+            RecordThroughput(before, survey);
         }
 
         if (_baseline is not { } baseline)
@@ -181,18 +176,41 @@ public sealed class ClusterHistory : IAsyncDisposable
             return survey;
         }
 
-        var isLong = survey.At - baseline.Newer.At >= ShortestRate;
-        var rated = survey.Since(isLong ? baseline.Newer : baseline.Older);
-        if (!rated.IsMeasured)
+        var isIntervalLongEnough = survey.At - baseline.Newer.At >= ShortestRate;
+        var withRates = survey.Since(isIntervalLongEnough ? baseline.Newer : baseline.Older);
+        if (!withRates.IsMeasured)
         {
             _baseline = (survey, survey);
         }
-        else if (isLong)
+        else if (isIntervalLongEnough)
         {
-            _baseline = (baseline.Newer, rated);
+            _baseline = (baseline.Newer, withRates);
         }
 
-        return rated;
+        return withRates;
+    }
+
+    private void RecordThroughput(ClusterSnapshot before, ClusterSnapshot survey)
+    {
+        var written = survey.Since(before);
+        lock (_totals)
+        {
+            // The history begins with the first full measurement. After that, a partial count is more accurate than a
+            // gap, which shows as 0.
+            if (written.IsMeasured || _totals.Count > 0)
+            {
+                var recordsPerSecond = written.Topics.Sum(topic => topic.RecordsPerSecond ?? 0);
+                var bytesPerSecond = written.Topics.Sum(topic => topic.BytesPerSecond ?? 0);
+                _totals.Enqueue(new Total(before.At, survey.At, recordsPerSecond, bytesPerSecond));
+            }
+
+            while (_totals.Count > MaxTotals || IsOldestExpired())
+            {
+                _totals.Dequeue();
+            }
+        }
+
+        bool IsOldestExpired() => _totals.TryPeek(out var oldest) && oldest.Until < survey.At - Length;
     }
 
     private async Task RepeatAsync()

@@ -16,35 +16,38 @@ internal sealed class ClusterScanner(AdminClient admin, HealthReader reader, Tim
         var sizes = facts.PartitionSizes();
         var numbers = await Numbers.RequestAsync(admin, facts, cancellation).ConfigureAwait(false);
         var hasNumbers = numbers is { First: not null, End: not null } && !facts.Brokers.Any(broker => broker.IsSilent || broker.IsCutOff);
-        var known = hasNumbers ? [] : (before?.Topics ?? []).DistinctBy(topic => topic.Id).ToDictionary(topic => topic.Id);
+        var fallbackTopics = hasNumbers ? [] : (before?.Topics ?? []).DistinctBy(topic => topic.Id).ToDictionary(topic => topic.Id);
         var topics = facts.Topics.Select(topic => topic.Topic)
             .OrderBy(topic => topic.Name, StringComparer.Ordinal)
-            .Select(topic => StateOf(topic, numbers, sizes, known.GetValueOrDefault(topic.Id)) with { Health = health.OfTopic(topic.Name) });
+            .Select(topic => StateOf(topic, numbers, sizes, fallbackTopics.GetValueOrDefault(topic.Id)) with { Health = health.OfTopic(topic.Name) });
         return new(time.GetUtcNow(), facts.Cluster.Id, facts.Cluster.Controller, BrokersOf(health), [.. topics], hasNumbers) { Health = health };
     }
 
-    private static TopicState StateOf(TopicDescription topic, Numbers numbers, Dictionary<TopicPartition, long?> sizes, TopicState? before) => new(
-        topic.Name,
-        topic.Id,
-        topic.IsInternal || InternalTopics.Contains(topic.Name),
-        topic.Partitions.Select(partition => partition.Replicas.Count).DefaultIfEmpty().Max(),
-        topic.Partitions.Count(partition => partition.Leader is null),
-        topic.Partitions.Count(partition => partition.InSyncReplicas.Count < partition.Replicas.Count))
+    private static TopicState StateOf(TopicDescription topic, Numbers numbers, Dictionary<TopicPartition, long?> sizes, TopicState? before)
     {
-        Numbers =
-        [
-            .. topic.Partitions.Select((partition, at) =>
-            {
-                var one = new TopicPartition(topic.Name, partition.Partition);
-                var then = before is not null && at < before.Partitions ? before.Numbers[at] : PartitionNumbers.Unknown;
-                return new PartitionNumbers(
-                    partition.Leader ?? -1,
-                    numbers.First?.GetValueOrDefault(one)?.Offset ?? then.First,
-                    numbers.End?.GetValueOrDefault(one)?.Offset ?? then.End,
-                    sizes.GetValueOrDefault(one) ?? then.Bytes);
-            }),
-        ],
-    };
+        var partitionNumbers = new PartitionNumbers[topic.Partitions.Count];
+        foreach (var (index, partition) in topic.Partitions.Index())
+        {
+            var id = new TopicPartition(topic.Name, partition.Partition);
+            var previous = before is not null && index < before.Partitions ? before.Numbers[index] : PartitionNumbers.Unknown;
+            partitionNumbers[index] = new PartitionNumbers(
+                partition.Leader ?? -1,
+                numbers.First?.GetValueOrDefault(id)?.Offset ?? previous.First,
+                numbers.End?.GetValueOrDefault(id)?.Offset ?? previous.End,
+                sizes.GetValueOrDefault(id) ?? previous.Bytes);
+        }
+
+        return new TopicState(
+            topic.Name,
+            topic.Id,
+            IsInternal: topic.IsInternal || InternalTopics.Contains(topic.Name),
+            Replicas: topic.Partitions.Select(partition => partition.Replicas.Count).DefaultIfEmpty().Max(),
+            WithoutLeader: topic.Partitions.Count(partition => partition.Leader is null),
+            UnderReplicated: topic.Partitions.Count(partition => partition.InSyncReplicas.Count < partition.Replicas.Count))
+        {
+            Numbers = partitionNumbers,
+        };
+    }
 
     private static List<BrokerState> BrokersOf(ClusterHealth health)
     {
@@ -53,15 +56,26 @@ internal sealed class ClusterScanner(AdminClient admin, HealthReader reader, Tim
         var inSync = new Dictionary<int, int>();
         foreach (var partition in health.Facts.Topics.SelectMany(topic => topic.Topic.Partitions))
         {
-            Count(leads, partition.Leader is { } leader ? [leader] : []);
+            if (partition.Leader is { } leader)
+            {
+                Count(leads, [leader]);
+            }
+
             Count(replicas, partition.Replicas);
             Count(inSync, partition.InSyncReplicas);
         }
 
-        return [.. health.Facts.Cluster.Brokers.Select(broker =>
+        var states = new List<BrokerState>();
+        foreach (var broker in health.Facts.Cluster.Brokers)
         {
-            var own = health.Facts.Brokers.First(facts => facts.Id == broker.Id).Directories;
-            return new BrokerState(
+            var directories = health.Facts.Brokers.First(facts => facts.Id == broker.Id).Directories;
+            long? bytes = null;
+            if (directories.Count > 0)
+            {
+                bytes = directories.Sum(directory => directory.Replicas.Sum(replica => replica.SizeBytes));
+            }
+
+            states.Add(new BrokerState(
                 broker.Id,
                 broker.Host,
                 broker.Port,
@@ -69,9 +83,11 @@ internal sealed class ClusterScanner(AdminClient admin, HealthReader reader, Tim
                 leads.GetValueOrDefault(broker.Id),
                 replicas.GetValueOrDefault(broker.Id),
                 inSync.GetValueOrDefault(broker.Id),
-                own.Count == 0 ? null : own.Sum(directory => directory.Replicas.Sum(replica => replica.SizeBytes)),
-                health.OfBroker(broker.Id));
-        })];
+                bytes,
+                health.OfBroker(broker.Id)));
+        }
+
+        return states;
     }
 
     private static void Count(Dictionary<int, int> counts, IReadOnlyList<int> brokers)

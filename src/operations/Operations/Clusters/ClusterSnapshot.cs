@@ -20,13 +20,20 @@ public sealed record ClusterSnapshot(
     public int UnderReplicated => Topics.Sum(topic => topic.UnderReplicated);
 
     /// <summary>The partitions that a broker leads, in the order of their topics.</summary>
-    public IEnumerable<LedPartition> LedBy(int broker) => Topics.SelectMany(topic => topic.Numbers
-        .Select((number, partition) => (number, partition))
-        .Where(entry => entry.number.Leader == broker)
-        .Select(entry =>
-            new LedPartition(
-                new TopicPartition(topic.Name, entry.partition), Math.Max(0, entry.number.End - Math.Max(0, entry.number.First)),
-                Math.Max(0, entry.number.Bytes))));
+    public IEnumerable<LedPartition> LedBy(int broker)
+    {
+        foreach (var topic in Topics)
+        {
+            foreach (var (partition, numbers) in topic.Numbers.Index())
+            {
+                if (numbers.Leader == broker)
+                {
+                    var records = Math.Max(0, numbers.End - Math.Max(0, numbers.First));
+                    yield return new LedPartition(new TopicPartition(topic.Name, partition), records, Math.Max(0, numbers.Bytes));
+                }
+            }
+        }
+    }
 
     /// <summary>Null until there is a measurement.</summary>
     public double? RecordsPerSecond => IsMeasured ? Topics.Sum(topic => topic.RecordsPerSecond) : null;
@@ -43,12 +50,12 @@ public sealed record ClusterSnapshot(
     /// <summary>With the rates since an earlier survey.</summary>
     internal ClusterSnapshot Since(ClusterSnapshot before)
     {
-        var known = before.Topics.ToDictionary(topic => topic.Name);
-        var passed = At - before.At;
-        List<TopicState> rated = [.. Topics.Select(topic => topic.Since(known.GetValueOrDefault(topic.Name), passed))];
-        var uncounted = Topics.Sum(topic => topic.RecordsUnknownTo(known.GetValueOrDefault(topic.Name)));
-        var counted = rated.Sum(topic => topic.RecordsPerSecond ?? 0) * passed.TotalSeconds;
-        return this with { Topics = rated, IsMeasured = passed > TimeSpan.Zero && uncounted <= counted };
+        var previousTopics = before.Topics.ToDictionary(topic => topic.Name);
+        var elapsed = At - before.At;
+        List<TopicState> topicsWithRates = [.. Topics.Select(topic => topic.Since(previousTopics.GetValueOrDefault(topic.Name), elapsed))];
+        var uncounted = Topics.Sum(topic => topic.RecordsUnknownTo(previousTopics.GetValueOrDefault(topic.Name)));
+        var counted = topicsWithRates.Sum(topic => topic.RecordsPerSecond ?? 0) * elapsed.TotalSeconds;
+        return this with { Topics = topicsWithRates, IsMeasured = elapsed > TimeSpan.Zero && uncounted <= counted };
     }
 }
 
@@ -82,27 +89,42 @@ public sealed record TopicState(string Name, Guid Id, bool IsInternal, int Repli
     public double? BytesPerSecond { get; private init; }
 
     /// <summary>The records in the partitions whose ends an earlier survey lacks: they were new, or had no leader.</summary>
-    internal long RecordsUnknownTo(TopicState? before) => Numbers
-        .Where((_, at) => before is null || before.Id != Id || at >= before.Partitions || before.Numbers[at].End < 0)
-        .Sum(numbers => Math.Max(0, numbers.End - Math.Max(0, numbers.First)));
+    internal long RecordsUnknownTo(TopicState? before)
+    {
+        var previous = before?.Id == Id ? before.Numbers : [];
+        return Numbers
+            .Where((_, index) => index >= previous.Length || previous[index].End < 0)
+            .Sum(numbers => Math.Max(0, numbers.End - Math.Max(0, numbers.First)));
+    }
 
     /// <summary>With the rates since an earlier survey.</summary>
     internal TopicState Since(TopicState? before, TimeSpan passed)
     {
-        if (before is null || before.Id != Id || passed <= TimeSpan.Zero || before.Numbers.All(number => number.End < 0))
+        if (before is null || before.Id != Id)
+        {
+            return this;
+        }
+
+        if (passed <= TimeSpan.Zero || before.Numbers.All(number => number.End < 0))
         {
             return this;
         }
 
         var records = 0L;
         var bytes = 0L;
-        foreach (var (then, now) in before.Numbers.Zip(Numbers))
+        foreach (var (previous, current) in before.Numbers.Zip(Numbers))
         {
-            records += then.End < 0 || now.End < 0 ? 0 : Math.Max(0, now.End - then.End);
-            bytes += then.Bytes < 0 || now.Bytes < 0 ? 0 : Math.Max(0, now.Bytes - then.Bytes);
+            records += MeasureGrowth(previous.End, current.End);
+            bytes += MeasureGrowth(previous.Bytes, current.Bytes);
         }
 
         return this with { RecordsPerSecond = records / passed.TotalSeconds, BytesPerSecond = bytes / passed.TotalSeconds };
+    }
+
+    private static long MeasureGrowth(long previous, long current)
+    {
+        var areKnown = previous >= 0 && current >= 0;
+        return areKnown ? Math.Max(0, current - previous) : 0;
     }
 }
 

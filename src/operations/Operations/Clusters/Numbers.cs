@@ -13,13 +13,13 @@ internal sealed record Numbers(IReadOnlyDictionary<TopicPartition, FoundOffset>?
     /// <summary>Asks the leaders that have responded.</summary>
     public static async Task<Numbers> RequestAsync(AdminClient admin, Facts facts, CancellationToken cancellation)
     {
-        var led = facts.ReachablePartitions();
-        var offsets = await Task.WhenAll(ListAsync(OffsetSpec.Earliest), ListAsync(OffsetSpec.Latest)).ConfigureAwait(false);
+        var partitions = facts.ReachablePartitions();
+        var offsets = await Task.WhenAll(ListOffsetsAsync(OffsetSpec.Earliest), ListOffsetsAsync(OffsetSpec.Latest)).ConfigureAwait(false);
         return new Numbers(offsets[0], offsets[1]);
 
-        Task<IReadOnlyDictionary<TopicPartition, FoundOffset>?> ListAsync(OffsetSpec spec) =>
+        Task<IReadOnlyDictionary<TopicPartition, FoundOffset>?> ListOffsetsAsync(OffsetSpec spec) =>
             ResponseTimeout.OrNullAsync<IReadOnlyDictionary<TopicPartition, FoundOffset>>(
-                async within => (await admin.ListOffsetsAsync(led.ToDictionary(partition => partition, _ => spec), cancellation: within)
+                async timeout => (await admin.ListOffsetsAsync(partitions.ToDictionary(partition => partition, _ => spec), cancellation: timeout)
                     .ConfigureAwait(false)).Values,
                 Timeout,
                 cancellation);

@@ -11,7 +11,9 @@ public readonly record struct Throughput(DateTimeOffset From, double RecordsPerS
         var covered = 0.0;
         foreach (var total in totals)
         {
-            var seconds = ((total.Until < until ? total.Until : until) - (total.From > from ? total.From : from)).TotalSeconds;
+            var overlapStart = total.From > from ? total.From : from;
+            var overlapEnd = total.Until < until ? total.Until : until;
+            var seconds = (overlapEnd - overlapStart).TotalSeconds;
             if (seconds > 0)
             {
                 records += total.RecordsPerSecond * seconds;

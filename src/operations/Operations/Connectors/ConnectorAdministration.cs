@@ -65,28 +65,31 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
         _service.SendAsync(HttpMethod.Put, PathOf(name, "resume"), null, cancellation);
 
     /// <summary>Restarts a connector with all its tasks, or a single task.</summary>
-    public Task RestartAsync(string name, int? task = null, CancellationToken cancellation = default) =>
-        _service.SendAsync(
-            HttpMethod.Post, PathOf(name, task is { } number ? $"tasks/{number}/restart" : "restart?includeTasks=true"), null, cancellation);
+    public Task RestartAsync(string name, int? task = null, CancellationToken cancellation = default)
+    {
+        var action = task is { } number ? $"tasks/{number}/restart" : "restart?includeTasks=true";
+        return _service.SendAsync(HttpMethod.Post, PathOf(name, action), null, cancellation);
+    }
 
     /// <summary>Deletes a connector. Its offsets are kept: a new connector of the same name continues from them.</summary>
     public Task DeleteAsync(string name, CancellationToken cancellation = default) =>
         _service.SendAsync(HttpMethod.Delete, PathOf(name, null), null, cancellation);
 
     /// <summary>The topics that a connector has read or written, by name.</summary>
-    public async Task<IReadOnlyList<string>> ListTopicsAsync(string name, CancellationToken cancellation = default) =>
-    [
-        .. Texts((await _service.GetAsync(PathOf(name, "topics"), cancellation).ConfigureAwait(false))?[name]?["topics"])
-            .Order(StringComparer.Ordinal)
-    ];
+    public async Task<IReadOnlyList<string>> ListTopicsAsync(string name, CancellationToken cancellation = default)
+    {
+        var response = await _service.GetAsync(PathOf(name, "topics"), cancellation).ConfigureAwait(false);
+        return [.. Texts(response?[name]?["topics"]).Order(StringComparer.Ordinal)];
+    }
 
     /// <summary>The offsets that a connector has stored, by partition.</summary>
-    public async Task<IReadOnlyList<ConnectorOffset>> ListOffsetsAsync(string name, CancellationToken cancellation = default) =>
-    [
-        .. ((await _service.GetAsync(PathOf(name, "offsets"), cancellation).ConfigureAwait(false))?["offsets"] as JsonArray ?? [])
-            .Select(node => new ConnectorOffset(TextOf(node!["partition"]) ?? "null", TextOf(node["offset"]) ?? "null"))
-            .OrderBy(offset => offset.Partition.Length).ThenBy(offset => offset.Partition, StringComparer.Ordinal),
-    ];
+    public async Task<IReadOnlyList<ConnectorOffset>> ListOffsetsAsync(string name, CancellationToken cancellation = default)
+    {
+        var response = await _service.GetAsync(PathOf(name, "offsets"), cancellation).ConfigureAwait(false);
+        var offsets = (response?["offsets"] as JsonArray ?? [])
+            .Select(node => new ConnectorOffset(TextOf(node!["partition"]) ?? "null", TextOf(node["offset"]) ?? "null"));
+        return [.. offsets.OrderBy(offset => offset.Partition.Length).ThenBy(offset => offset.Partition, StringComparer.Ordinal)];
+    }
 
     /// <summary>Sets offsets of a stopped connector. Its other offsets stay.</summary>
     /// <exception cref="FormatException">An offset is no JSON object, or an empty one.</exception>
@@ -103,19 +106,15 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
         _service.SendAsync(HttpMethod.Delete, PathOf(name, "offsets"), null, cancellation);
 
     /// <summary>The newest version of each connector plug-in, ordered by name.</summary>
-    public async Task<IReadOnlyList<ConnectorPlugin>> ListPluginsAsync(CancellationToken cancellation = default) =>
-    [
-        .. (await _service.GetAsync("connector-plugins?describe=true", cancellation).ConfigureAwait(false) as JsonArray ?? [])
-            .Select(node => new ConnectorPlugin((string)node!["class"]!, (string)node["type"]!, (string?)node["version"] ?? "")
-            {
-                Title = (string?)node["title"],
-                Description = (string?)node["description"],
-                IsInstalled = (bool?)node["built_in"] == false,
-            })
-            .Where(plugin => plugin.Kind is "source" or "sink")
-            .GroupBy(plugin => plugin.Class).Select(versions => versions.Last())
-            .OrderBy(plugin => plugin.ShortName, StringComparer.OrdinalIgnoreCase),
-    ];
+    public async Task<IReadOnlyList<ConnectorPlugin>> ListPluginsAsync(CancellationToken cancellation = default)
+    {
+        var response = await _service.GetAsync("connector-plugins?describe=true", cancellation).ConfigureAwait(false);
+        var plugins = (response as JsonArray ?? [])
+            .Select(node => ParsePlugin(node!))
+            .Where(plugin => plugin.Kind is "source" or "sink");
+        var newestVersions = plugins.GroupBy(plugin => plugin.Class).Select(versions => versions.Last());
+        return [.. newestVersions.OrderBy(plugin => plugin.ShortName, StringComparer.OrdinalIgnoreCase)];
+    }
 
     public SecretSettings CreateSecretSettings() => new(async (path, cancellation) =>
     {
@@ -148,22 +147,26 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
     {
         var response = await _service.SendAsync(
             HttpMethod.Post, $"connector-plugins/{Encode(plugin)}/preview?count={count}", Json(settings), cancellation).ConfigureAwait(false);
-        return new SourcePreview(
-            [
-                .. (response?["records"] as JsonArray ?? [])
-                    .Select(record => new SourcePreviewRecord((string)record!["topic"]!, TextOf(record["key"]), TextOf(record["value"])))
-            ],
-            [.. Texts(response?["notes"])]);
+        var records = (response?["records"] as JsonArray ?? [])
+            .Select(record => new SourcePreviewRecord((string)record!["topic"]!, TextOf(record["key"]), TextOf(record["value"])));
+        return new SourcePreview([.. records], [.. Texts(response?["notes"])]);
     }
 
     /// <summary>Lists the worker's plug-in packages and, on request, those in feeds. Kafka's own workers do not support this.</summary>
-    public async Task<PluginPackages> ListPackagesAsync(bool withFeeds, CancellationToken cancellation = default) =>
-        PluginPackages.Of(await _service.GetAsync($"connector-packages?feeds={(withFeeds ? "true" : "false")}", cancellation).ConfigureAwait(false));
+    public async Task<PluginPackages> ListPackagesAsync(bool withFeeds, CancellationToken cancellation = default)
+    {
+        var feeds = withFeeds ? "true" : "false";
+        var response = await _service.GetAsync($"connector-packages?feeds={feeds}", cancellation).ConfigureAwait(false);
+        return PluginPackages.Of(response);
+    }
 
     /// <summary>Installs a package from the worker's feeds on all nodes, beside its other versions.</summary>
-    public async Task<PluginPackageInfo> InstallPackageAsync(string id, string version, CancellationToken cancellation = default) =>
-        PluginPackageInfo.Of(
-            (await _service.SendAsync(HttpMethod.Put, PluginPackages.PathOf(id, version), null, cancellation).ConfigureAwait(false))!);
+    public async Task<PluginPackageInfo> InstallPackageAsync(string id, string version, CancellationToken cancellation = default)
+    {
+        var path = PluginPackages.PathOf(id, version);
+        var response = await _service.SendAsync(HttpMethod.Put, path, null, cancellation).ConfigureAwait(false);
+        return PluginPackageInfo.Of(response!);
+    }
 
     /// <summary>Removes a version of a package from all nodes. The worker refuses while a connector needs it.</summary>
     public Task RemovePackageAsync(string id, string version, CancellationToken cancellation = default) =>
@@ -172,21 +175,30 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
     /// <summary>Refuses null, with which the worker would delete the offset.</summary>
     private static JsonObject OffsetIn(string text)
     {
-        const string wanted = "An offset is a JSON object with at least one field.";
+        const string expectation = "An offset is a JSON object with at least one field.";
         try
         {
-            if (JsonNode.Parse(text, documentOptions: new JsonDocumentOptions { AllowDuplicateProperties = false }) is not JsonObject { Count: > 0 } offset)
+            var options = new JsonDocumentOptions { AllowDuplicateProperties = false };
+            if (JsonNode.Parse(text, documentOptions: options) is not JsonObject { Count: > 0 } offset)
             {
-                throw new FormatException(wanted);
+                throw new FormatException(expectation);
             }
 
             return offset;
         }
         catch (JsonException e)
         {
-            throw new FormatException($"{wanted} {e.Message}", e);
+            throw new FormatException($"{expectation} {e.Message}", e);
         }
     }
+
+    private static ConnectorPlugin ParsePlugin(JsonNode node) =>
+        new((string)node["class"]!, (string)node["type"]!, (string?)node["version"] ?? "")
+        {
+            Title = (string?)node["title"],
+            Description = (string?)node["description"],
+            IsInstalled = (bool?)node["built_in"] == false,
+        };
 
     private static FormField FieldIn(JsonNode definition, JsonNode value) => new(
         (string)definition["name"]!,
@@ -209,11 +221,15 @@ public sealed class ConnectorAdministration(HttpClient http, Uri worker)
 
     /// <summary>Returns strings unquoted, and other values as JSON.</summary>
     private static string? TextOf(JsonNode? value) =>
-        value is JsonValue text && text.TryGetValue<string>(out var plain) ? plain : value?.ToJsonString(Readable);
+        value is JsonValue text && text.TryGetValue<string>(out var unquoted) ? unquoted : value?.ToJsonString(Readable);
 
     private static IEnumerable<string> Texts(JsonNode? array) => (array as JsonArray ?? []).Select(text => (string?)text).OfType<string>();
 
-    private static string PathOf(string name, string? rest) => $"connectors/{Encode(name)}{(rest is null ? "" : $"/{rest}")}";
+    private static string PathOf(string name, string? rest)
+    {
+        var path = $"connectors/{Encode(name)}";
+        return rest is null ? path : $"{path}/{rest}";
+    }
 
     private static string Encode(string text) => Uri.EscapeDataString(text);
 }

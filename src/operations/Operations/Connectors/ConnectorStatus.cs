@@ -50,8 +50,10 @@ public sealed record JobState(string Name, string Worker, string? Trace, IReadOn
     public Condition Condition => Name switch
     {
         Failed => Condition.Failed,
-        "RUNNING" when Retrying is null && Unconfirmed is not null => Condition.Unknown,
-        "RUNNING" => Retrying is null ? Condition.Running : Retrying.HasFailed ? Condition.Failed : Condition.Retrying,
+        "RUNNING" when Retrying is { HasFailed: true } => Condition.Failed,
+        "RUNNING" when Retrying is not null => Condition.Retrying,
+        "RUNNING" when Unconfirmed is not null => Condition.Unknown,
+        "RUNNING" => Condition.Running,
         "PAUSED" => Condition.Paused,
         "STOPPED" => Condition.Stopped,
         "RESTARTING" => Condition.Restarting,
@@ -59,23 +61,45 @@ public sealed record JobState(string Name, string Worker, string? Trace, IReadOn
     };
 
     /// <summary>Why it has failed or retries, in a sentence; null where it does neither.</summary>
-    public string? Reason { get; } =
-        (Trace ?? (Retrying is { HasFailed: true } ? Retrying.Reason : null)) is { } trace ? FailureTrace.Summarize(trace) : Retrying?.Reason;
+    public string? Reason { get; } = SummarizeReason(Trace, Retrying);
 
     internal static JobState Of(JsonNode job) => new(
         (string)job["state"]!,
         (string?)job["worker_id"] ?? "",
         (string?)job["trace"],
         (job["notes"] as JsonObject ?? []).ToDictionary(note => note.Key, note => note.Value?.ToString() ?? ""),
-        job["retrying"] is { } retrying
-            ? new Retrying(
-                DateTimeOffset.FromUnixTimeMilliseconds((long)retrying["since"]!), (string)retrying["reason"]!, (bool?)retrying["failed"] ?? false)
-            : null)
+        ParseRetrying(job["retrying"]))
     {
         Dropped = job[DropJson.Member]?.Deserialize(DropJson.Default.DropReport),
         RecordsPerSecond = (double?)job["recordsPerSecond"],
         Unconfirmed = (string?)job["unconfirmed"],
     };
+
+    private static Retrying? ParseRetrying(JsonNode? retrying)
+    {
+        if (retrying is null)
+        {
+            return null;
+        }
+
+        var since = DateTimeOffset.FromUnixTimeMilliseconds((long)retrying["since"]!);
+        return new Retrying(since, (string)retrying["reason"]!, (bool?)retrying["failed"] ?? false);
+    }
+
+    private static string? SummarizeReason(string? trace, Retrying? retrying)
+    {
+        if (trace is not null)
+        {
+            return FailureTrace.Summarize(trace);
+        }
+
+        if (retrying is { HasFailed: true, Reason: { } lastTrace })
+        {
+            return FailureTrace.Summarize(lastTrace);
+        }
+
+        return retrying?.Reason;
+    }
 }
 
 /// <summary>A connector with its tasks.</summary>

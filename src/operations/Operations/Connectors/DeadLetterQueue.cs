@@ -31,10 +31,16 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
     public bool IsMasked => masks is not null && _named.Concat(connector.Topics).Append(Topic).Any(masks.MayConcern);
 
     /// <returns>Null if the connector has no dead letter queue.</returns>
-    public static string? TopicOf(ConnectorDetails connector) =>
-        connector.Status.Kind != "source" && connector.Settings.GetValueOrDefault("errors.deadletterqueue.topic.name")?.Trim() is [_, ..] topic
-            ? topic
-            : null;
+    public static string? TopicOf(ConnectorDetails connector)
+    {
+        if (connector.Status.Kind == "source")
+        {
+            return null;
+        }
+
+        var topic = connector.Settings.GetValueOrDefault("errors.deadletterqueue.topic.name")?.Trim();
+        return string.IsNullOrEmpty(topic) ? null : topic;
+    }
 
     /// <param name="secrets">The names of the connector's secret settings. Kafka's workers leave their values in causes.</param>
     /// <param name="from"><see cref="DeadLetterPage.Next"/>; null for the newest letters.</param>
@@ -52,8 +58,8 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
         {
             var query = new RecordQuery(Topic) { From = from, MaxText = MaxText, MaxBytes = MaxPageBytes };
             var page = await new TopicReader(client, registry, masks).SearchAsync(query, cancellation: cancellation).ConfigureAwait(false);
-            return new DeadLetterPage(
-                [.. page.Records.Select(record => LetterOf(record, redactor))], page.End == SearchEnd.Complete ? null : page.Next, page.Unavailable);
+            var next = page.End == SearchEnd.Complete ? null : page.Next;
+            return new DeadLetterPage([.. page.Records.Select(record => LetterOf(record, redactor))], next, page.Unavailable);
         }
         catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition)
         {
@@ -73,7 +79,7 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
         }
 
         var record = await ReadAsync(letter.Record, cancellation).ConfigureAwait(false);
-        var (own, context) = Split([.. record.Headers.Select(header => new ShownHeader(header.Key, Encoding.UTF8.GetString(header.Value ?? [])))]);
+        var (ownHeaderCount, context) = Split([.. record.Headers.Select(header => new ShownHeader(header.Key, Encoding.UTF8.GetString(header.Value ?? [])))]);
         if (TargetOf(context) is not { } target || target != letter.Target)
         {
             throw new InvalidOperationException($"The record is not known to come from a topic that {connector.Status.Name} reads.");
@@ -82,8 +88,9 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
         // This also fails for a deleted topic, which the producer would create again.
         var partitions = (await client.Admin.DescribeTopicAsync(target, cancellation: cancellation).ConfigureAwait(false)).Partitions.Count;
         var hasPartition = int.TryParse(context.GetValueOrDefault("partition"), NumberStyles.None, CultureInfo.InvariantCulture, out var partition);
+        int? targetPartition = hasPartition && partition < partitions ? partition : null;
         return await client.Producer.SendAsync(
-            target, record.Key, record.Value, [.. record.Headers.Take(own)], hasPartition && partition < partitions ? partition : null,
+            target, record.Key, record.Value, [.. record.Headers.Take(ownHeaderCount)], targetPartition,
             record.Timestamp, cancellation).ConfigureAwait(false);
     }
 
@@ -91,26 +98,38 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
     /// <returns>The number of the record's own headers, and the context by names without their prefix.</returns>
     private static (int Own, Dictionary<string, string?> Context) Split(List<ShownHeader> headers)
     {
-        var start = headers.FindLastIndex(header => header.Name == $"{Prefix}topic");
-        var own = start > headers.FindLastIndex(header => !header.Name.StartsWith(Prefix, StringComparison.Ordinal)) ? start : headers.Count;
-        var context = headers.Skip(own).DistinctBy(header => header.Name);
-        return (own, context.ToDictionary(header => header.Name[Prefix.Length..], header => header.Value));
+        var contextStart = headers.FindLastIndex(header => header.Name == $"{Prefix}topic");
+        var lastOrdinaryHeader = headers.FindLastIndex(header => !header.Name.StartsWith(Prefix, StringComparison.Ordinal));
+        var ownHeaderCount = contextStart > lastOrdinaryHeader ? contextStart : headers.Count;
+        var context = headers.Skip(ownHeaderCount).DistinctBy(header => header.Name);
+        return (ownHeaderCount, context.ToDictionary(header => header.Name[Prefix.Length..], header => header.Value));
     }
 
     private DeadLetter LetterOf(ShownRecord record, Redactor redactor)
     {
-        var (own, context) = Split([.. record.Headers]);
+        var (ownHeaderCount, context) = Split([.. record.Headers]);
         var origin = context.GetValueOrDefault("topic");
-        var cause = context.GetValueOrDefault("exception.message") ?? context.GetValueOrDefault("exception.class.name") ?? record.Damage;
-        var isMasked = IsMasked || (origin is not null && masks?.MayConcern(origin) == true);
-        var shown = isMasked ? record with { Key = null, Value = null, Headers = [] } : record with { Headers = [.. record.Headers.Take(own)] };
-        return new DeadLetter(shown, isMasked || record.Damage is not null ? null : TargetOf(context))
+        var letter = new DeadLetter(record, Target: null)
         {
             Connector = context.GetValueOrDefault("connector.name"),
-            Cause = isMasked ? MaskRules.Sign : cause is null ? null : redactor.Hide(cause),
             Stage = context.GetValueOrDefault("stage"),
             Origin = origin is null ? null : (origin, context.GetValueOrDefault("partition"), context.GetValueOrDefault("offset")),
         };
+        if (IsMasked || IsOriginMasked())
+        {
+            return letter with { Record = record with { Key = null, Value = null, Headers = [] }, Cause = MaskRules.Sign };
+        }
+
+        var target = record.Damage is null ? TargetOf(context) : null;
+        var cause = context.GetValueOrDefault("exception.message") ?? context.GetValueOrDefault("exception.class.name") ?? record.Damage;
+        return letter with
+        {
+            Record = record with { Headers = [.. record.Headers.Take(ownHeaderCount)] },
+            Target = target,
+            Cause = cause is null ? null : redactor.Hide(cause),
+        };
+
+        bool IsOriginMasked() => origin is not null && masks is not null && masks.MayConcern(origin);
     }
 
     private string? TargetOf(Dictionary<string, string?> context)
@@ -123,18 +142,25 @@ public sealed class DeadLetterQueue(MilenaClient client, ConnectorDetails connec
         return context.GetValueOrDefault("connector.name") == connector.Status.Name && Reads(topic) ? topic : null;
     }
 
-    private bool Reads(string topic) => connector.Settings.GetValueOrDefault("topics.regex") is [_, ..] pattern
-        ? connector.Topics.Contains(topic) && Regex.IsMatch(topic, $"^(?:{pattern})$", RegexOptions.CultureInvariant, MatchTimeout)
-        : _named.Contains(topic);
+    private bool Reads(string topic)
+    {
+        var pattern = connector.Settings.GetValueOrDefault("topics.regex");
+        if (string.IsNullOrEmpty(pattern))
+        {
+            return _named.Contains(topic);
+        }
 
-    private async Task<ConsumedRecord<byte[], byte[]>> ReadAsync(ShownRecord shown, CancellationToken cancellation)
+        return connector.Topics.Contains(topic) && Regex.IsMatch(topic, $"^(?:{pattern})$", RegexOptions.CultureInvariant, MatchTimeout);
+    }
+
+    private async Task<ConsumedRecord<byte[], byte[]>> ReadAsync(ShownRecord letter, CancellationToken cancellation)
     {
         await using var reader = new WindowReader(client, Topic, partitions: 1);
-        var window = new Dictionary<int, (long, long)> { [shown.Partition] = (shown.Offset, shown.Offset + 1) };
+        var window = new Dictionary<int, (long, long)> { [letter.Partition] = (letter.Offset, letter.Offset + 1) };
         var raw = await reader.StreamAsync(window, _ => { }, cancellation).Take(1).ToListAsync(cancellation).ConfigureAwait(false);
-        if (raw is not [{ Damage: null, Record: var record }] || record.Offset != shown.Offset || shown.Topic != Topic)
+        if (raw is not [{ Damage: null, Record: var record }] || record.Offset != letter.Offset || letter.Topic != Topic)
         {
-            throw new InvalidOperationException($"The dead letter at offset {shown.Offset} is no longer in {Topic}.");
+            throw new InvalidOperationException($"The dead letter at offset {letter.Offset} is no longer in {Topic}.");
         }
 
         return record;

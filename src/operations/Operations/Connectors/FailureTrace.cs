@@ -5,11 +5,14 @@ namespace Milena.Operations.Connectors;
 /// <summary>Extracts a readable message from the stack trace that a worker logged.</summary>
 internal static partial class FailureTrace
 {
+    private const int MaxMessages = 50;
+
     /// <returns>The message of the failure, and of its deepest cause where that says something else.</returns>
     public static string Summarize(string trace)
     {
         var messages = new List<string>();
-        foreach (var line in trace.ReplaceLineEndings("\n").Split('\n').Select(line => line.Trim()).TakeWhile(line => messages.Count < 50))
+        var lines = trace.ReplaceLineEndings("\n").Split('\n').Select(line => line.Trim());
+        foreach (var line in lines.TakeWhile(_ => messages.Count < MaxMessages))
         {
             // Keep only the first line and the causes, not stack frames. .NET marks a cause with an arrow, Java with "Caused by".
             if (messages.Count == 0 || line.StartsWith("--->", StringComparison.Ordinal) || line.StartsWith("Caused by:", StringComparison.Ordinal))
@@ -20,11 +23,18 @@ internal static partial class FailureTrace
 
         var first = messages[0];
         var deepest = messages[^1];
-        // If the exception has no message, use its class name.
-        return first.Length + deepest.Length == 0 ? trace.Split('\n')[0].Trim()
-            : deepest.Length == 0 || first.Contains(deepest, StringComparison.Ordinal) ? first
-            : first.Length == 0 ? deepest
-            : $"{first.TrimEnd('.')}: {deepest}";
+        if (first.Length == 0 && deepest.Length == 0)
+        {
+            // If the exception has no message, use its class name.
+            return trace.Split('\n')[0].Trim();
+        }
+
+        if (deepest.Length == 0 || first.Contains(deepest, StringComparison.Ordinal))
+        {
+            return first;
+        }
+
+        return first.Length == 0 ? deepest : $"{first.TrimEnd('.')}: {deepest}";
     }
 
     /// <summary>Matches what a worker writes before the message about a bad record.</summary>

@@ -20,7 +20,9 @@ public sealed partial record PastedConnector(IReadOnlyDictionary<string, string?
         var settings = new Dictionary<string, string?>();
         try
         {
-            foreach (var member in (isWrapped ? config : root).EnumerateObject().Concat(root.EnumerateObject().Where(top => top.NameEquals("name"))))
+            var settingsObject = isWrapped ? config : root;
+            var topLevelNames = root.EnumerateObject().Where(member => member.NameEquals("name"));
+            foreach (var member in settingsObject.EnumerateObject().Concat(topLevelNames))
             {
                 var value = TextOf(member.Value);
                 if (!settings.TryAdd(member.Name, value) && settings[member.Name] != value)
@@ -29,9 +31,13 @@ public sealed partial record PastedConnector(IReadOnlyDictionary<string, string?
                 }
             }
 
-            return string.IsNullOrWhiteSpace(settings.GetValueOrDefault("connector.class"))
-                ? throw new FormatException("The configuration has no \"connector.class\", which names the plug-in.")
-                : new PastedConnector(settings, isWrapped && root.TryGetProperty("initial_state", out var state) ? TextOf(state) : null);
+            if (string.IsNullOrWhiteSpace(settings.GetValueOrDefault("connector.class")))
+            {
+                throw new FormatException("The configuration has no \"connector.class\", which names the plug-in.");
+            }
+
+            var initialState = isWrapped && root.TryGetProperty("initial_state", out var state) ? TextOf(state) : null;
+            return new PastedConnector(settings, initialState);
         }
         catch (InvalidOperationException e)
         {
@@ -42,13 +48,23 @@ public sealed partial record PastedConnector(IReadOnlyDictionary<string, string?
     private static JsonElement ReadObject(string text)
     {
         // Word processors and web pages replace quotes and indentation. Each replacement here keeps the columns.
-        text = text.Contains('"') ? text : text.Replace('“', '"').Replace('”', '"');
+        if (!text.Contains('"'))
+        {
+            text = text.Replace('“', '"').Replace('”', '"');
+        }
+
         if (ObjectStart().Match(text) is not { Success: true, Index: var start })
         {
             throw new FormatException("The text has no JSON object. A configuration begins with {.");
         }
 
-        var json = text.AsSpan(0, start).TrimEnd().EndsWith('\'') ? text[start..].Replace(@"'\''", "'", StringComparison.Ordinal) : text[start..];
+        var json = text[start..];
+        var isShellQuoted = text.AsSpan(0, start).TrimEnd().EndsWith('\'');
+        if (isShellQuoted)
+        {
+            json = json.Replace(@"'\''", "'", StringComparison.Ordinal);
+        }
+
         json = StringOrOddSpace().Replace(json, match => match.Length == 1 ? " " : match.Value);
         var bytes = Encoding.UTF8.GetBytes(json);
         var reader = new Utf8JsonReader(bytes, Lenient);
@@ -58,7 +74,7 @@ public sealed partial record PastedConnector(IReadOnlyDictionary<string, string?
             var end = (int)reader.BytesConsumed;
             if (MoreJson().IsMatch(Encoding.UTF8.GetString(bytes.AsSpan(end))))
             {
-                throw ErrorAt(end - 1, "The configuration ends here, but more JSON follows. Check the braces, and paste one connector at a time.");
+                throw CreateSyntaxError(end - 1, "The configuration ends here, but more JSON follows. Check the braces, and paste one connector at a time.");
             }
 
             return root;
@@ -67,18 +83,35 @@ public sealed partial record PastedConnector(IReadOnlyDictionary<string, string?
         {
             var lineStart = json.Split('\n').Take((int)(e.LineNumber ?? 0)).Sum(line => Encoding.UTF8.GetByteCount(line) + 1);
             var position = Math.Min(bytes.Length, lineStart + (int)(e.BytePositionInLine ?? 0));
-            // For a literal, the parser quotes the rest of the text, with its secrets.
-            throw ErrorAt(position, e.Message.Contains("invalid JSON literal", StringComparison.Ordinal) ? "Text needs double quotes."
-                : position == bytes.Length ? "The text ends too early. A closing quote or brace is missing."
-                : e.Message.Contains("after a value", StringComparison.Ordinal) ? "A comma is missing, or a quote within text lacks its backslash."
-                : TextPlace.ReasonOf(e));
+            throw CreateSyntaxError(position, DescribeJsonError(e, isAtEnd: position == bytes.Length));
         }
 
-        FormatException ErrorAt(int position, string reason)
+        FormatException CreateSyntaxError(int position, string reason)
         {
             var place = TextPlace.Of(text[..start] + json, start + Encoding.UTF8.GetCharCount(bytes, 0, position));
             return new FormatException($"Line {place.Line}, column {place.Column}: {reason}");
         }
+    }
+
+    private static string DescribeJsonError(JsonException error, bool isAtEnd)
+    {
+        // For a literal, the parser quotes the rest of the text, with its secrets.
+        if (error.Message.Contains("invalid JSON literal", StringComparison.Ordinal))
+        {
+            return "Text needs double quotes.";
+        }
+
+        if (isAtEnd)
+        {
+            return "The text ends too early. A closing quote or brace is missing.";
+        }
+
+        if (error.Message.Contains("after a value", StringComparison.Ordinal))
+        {
+            return "A comma is missing, or a quote within text lacks its backslash.";
+        }
+
+        return TextPlace.ReasonOf(error);
     }
 
     /// <summary>Every setting is text. A list has commas between its items, and an object, such as a schema, stays JSON.</summary>

@@ -36,12 +36,13 @@ public sealed record PluginPackageInfo(string Id, string Version, string Descrip
     {
         var version = (string)json["version"]!;
         var state = (string)json["state"]!;
+        var defaultSupport = state == "BUILT_IN" ? "built-in" : "community";
         return new((string)json["id"]!, version, (string?)json["description"] ?? "", [.. Items(json["types"]).Select(kind => (string)kind!)], state)
         {
-            Support = (string?)json["support"] ?? (state == "BUILT_IN" ? "built-in" : "community"),
+            Support = (string?)json["support"] ?? defaultSupport,
             Authors = (string?)json["authors"],
             License = (string?)json["license"],
-            Project = Uri.TryCreate((string?)json["project_url"], UriKind.Absolute, out var page) && page.Scheme is "http" or "https" ? page : null,
+            Project = ParseWebUrl((string?)json["project_url"]),
             Classes = [.. Items(json["classes"]).Select(item => new ConnectorPlugin((string)item["class"]!, (string)item["type"]!, version))],
             IsNewer = (bool?)json["newer"] ?? false,
             InstalledBy = (string?)json["installed_by"],
@@ -54,11 +55,15 @@ public sealed record PluginPackageInfo(string Id, string Version, string Descrip
     public bool Fits(string? kind, string? support, IEnumerable<string> words)
     {
         var text = $"{Id} {Description} {string.Join(' ', Kinds)} {string.Join(' ', Classes.Select(plugin => plugin.Class))}";
-        return (kind is null || Kinds.Contains(kind)) && (support is null || support == Support)
-            && words.All(word => text.Contains(word, StringComparison.OrdinalIgnoreCase));
+        var hasKind = kind is null || Kinds.Contains(kind);
+        var hasSupport = support is null || support == Support;
+        return hasKind && hasSupport && words.All(word => text.Contains(word, StringComparison.OrdinalIgnoreCase));
     }
 
     internal static IEnumerable<JsonNode> Items(JsonNode? array) => (array as JsonArray ?? []).OfType<JsonNode>();
+
+    private static Uri? ParseWebUrl(string? text) =>
+        Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Scheme is "http" or "https" ? url : null;
 }
 
 /// <param name="Problems">The errors of feeds that could not be queried, and why the node may lack packages of its cluster.</param>
@@ -85,6 +90,9 @@ public sealed record PluginPackages(IReadOnlyList<PluginPackageInfo> Packages, I
 
     /// <summary>The path at which a worker installs and removes a package.</summary>
     /// <param name="version">Null installs the newest, and removes all.</param>
-    public static string PathOf(string id, string? version) =>
-        $"connector-packages/{Uri.EscapeDataString(id)}{(version is null ? "" : $"?version={Uri.EscapeDataString(version)}")}";
+    public static string PathOf(string id, string? version)
+    {
+        var path = $"connector-packages/{Uri.EscapeDataString(id)}";
+        return version is null ? path : $"{path}?version={Uri.EscapeDataString(version)}";
+    }
 }
