@@ -20,11 +20,13 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
     public async Task<long> WriteAsync<T>(IAsyncEnumerable<T> rows, CancellationToken cancellation)
     {
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        await using var all = rows.GetAsyncEnumerator(stop.Token);
+        await using var enumerator = rows.GetAsyncEnumerator(stop.Token);
         while (true)
         {
-            var next = all.MoveNextAsync().AsTask();
-            if (_rows > 0 && (!next.IsCompleted || _rows == MaxRows || _batch.WrittenCount >= MaxBytes))
+            var next = enumerator.MoveNextAsync().AsTask();
+            var isBatchFull = _rows == MaxRows || _batch.WrittenCount >= MaxBytes;
+            var shouldSend = isBatchFull || !next.IsCompleted;
+            if (_rows > 0 && shouldSend)
             {
                 try
                 {
@@ -44,7 +46,7 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
                 break;
             }
 
-            await AddAsync(all.Current, cancellation);
+            await AddAsync(enumerator.Current, cancellation);
         }
 
         if (_rows > 0)
@@ -90,10 +92,7 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
                 var result = Connection.Parse(line);
                 if (ResponseParser.TextOf(result, "status") != "ok")
                 {
-                    var row = result.TryGetProperty("seq", out var place) && place.TryGetInt64(out var number)
-                        ? $"Row {_written + number + 1}: "
-                        : "";
-                    throw Connection.ErrorOf(result, row);
+                    throw Connection.ErrorOf(result, FormatRowPrefix(result));
                 }
 
                 acknowledged++;
@@ -114,5 +113,16 @@ internal sealed class Inserts(SqlClient client, Connection connection, string so
         _written += _rows;
         _rows = 0;
         _batch.ResetWrittenCount();
+    }
+
+    /// <summary>Names the rejected row. The server counts from zero within a batch, users from one overall.</summary>
+    private string FormatRowPrefix(JsonElement result)
+    {
+        if (result.TryGetProperty("seq", out var sequence) && sequence.TryGetInt64(out var indexInBatch))
+        {
+            return $"Row {_written + indexInBatch + 1}: ";
+        }
+
+        return "";
     }
 }

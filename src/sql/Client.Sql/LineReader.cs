@@ -18,19 +18,19 @@ internal sealed class LineReader(Stream response) : IAsyncDisposable
     /// <exception cref="InvalidDataException">The line is longer than the limit.</exception>
     public async ValueTask<ReadOnlySequence<byte>?> ReadAsync(CancellationToken cancellation)
     {
-        var searched = 0L;
+        var searchedBytes = 0L;
         while (true)
         {
             if (_next is { } next)
             {
                 _reader.AdvanceTo(next);
                 _next = null;
-                searched = 0;
+                searchedBytes = 0;
             }
 
             var result = await _reader.ReadAsync(cancellation);
             var buffer = result.Buffer;
-            if (buffer.Slice(searched).PositionOf((byte)'\n') is { } end)
+            if (buffer.Slice(searchedBytes).PositionOf((byte)'\n') is { } end)
             {
                 _next = buffer.GetPosition(1, end);
                 var line = buffer.Slice(0, end);
@@ -52,7 +52,7 @@ internal sealed class LineReader(Stream response) : IAsyncDisposable
                     throw new InvalidDataException($"The server sends a line of more than {MaxBytes >> 20} MiB.");
                 }
 
-                searched = buffer.Length;
+                searchedBytes = buffer.Length;
                 _reader.AdvanceTo(buffer.Start, buffer.End);
             }
         }

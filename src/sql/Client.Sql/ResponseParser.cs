@@ -44,9 +44,13 @@ internal static class ResponseParser
         TextOf(query, "id"), TextOf(query, "queryString"), TextOf(query, "queryType"), StateOf(query),
         ListOf(PropertyOf(query, "sinks"), sink => sink.ToString())));
 
-    /// <summary>Servers call a paused query RUNNING, as ksqlDB does. Only the count of its states says more.</summary>
-    private static string StateOf(JsonElement query) =>
-        PropertyOf(PropertyOf(query, "statusCount"), "PAUSED").ValueKind == JsonValueKind.Number ? "PAUSED" : TextOf(query, "state");
+    /// <summary>Like ksqlDB, servers report a paused query as RUNNING. Only its status counts show the pause.</summary>
+    private static string StateOf(JsonElement query)
+    {
+        var statusCounts = PropertyOf(query, "statusCount");
+        var isPaused = PropertyOf(statusCounts, "PAUSED").ValueKind == JsonValueKind.Number;
+        return isPaused ? "PAUSED" : TextOf(query, "state");
+    }
 
     public static SqlSourceDescription DescriptionOf(JsonElement source) => new(
         TextOf(source, "name"),
@@ -64,12 +68,11 @@ internal static class ResponseParser
 
     public static SqlServerInfo InfoOf(JsonElement response)
     {
-        if (response.ValueKind != JsonValueKind.Object || !response.TryGetProperty("KsqlServerInfo", out var inner))
+        if (response.ValueKind != JsonValueKind.Object || !response.TryGetProperty("KsqlServerInfo", out var info))
         {
             throw new SqlClientException(0, "The server does not say what it is. Is it one for SQL?");
         }
 
-        var info = inner;
         return new SqlServerInfo(
             TextOf(info, "version"), TextOf(info, "kafkaClusterId"), TextOf(info, "ksqlServiceId"), TextOf(info, "serverStatus"));
     }
@@ -79,10 +82,7 @@ internal static class ResponseParser
     {
         "ARRAY" => $"ARRAY<{TypeOf(PropertyOf(schema, "memberSchema"))}>",
         "MAP" => $"MAP<STRING, {TypeOf(PropertyOf(schema, "memberSchema"))}>",
-        "STRUCT" => $"STRUCT<{string.Join(
-            ", ",
-            ListOf(
-                PropertyOf(schema, "fields"), field => $"{SqlNames.Quoted(TextOf(field, "name"))} {TypeOf(PropertyOf(field, "schema"))}"))}>",
+        "STRUCT" => $"STRUCT<{string.Join(", ", ListOf(PropertyOf(schema, "fields"), FormatStructField))}>",
         "DECIMAL" when schema.TryGetProperty("parameters", out var parameters) =>
             $"DECIMAL({PropertyOf(parameters, "precision")}, {PropertyOf(parameters, "scale")})",
         var type => type,
@@ -92,12 +92,25 @@ internal static class ResponseParser
     public static IReadOnlyList<T> ListOf<T>(JsonElement list, Func<JsonElement, T> read) =>
         list.ValueKind == JsonValueKind.Array ? [.. list.EnumerateArray().Select(read)] : [];
 
-    public static JsonElement PropertyOf(JsonElement value, string name) =>
-        value.ValueKind == JsonValueKind.Object && value.TryGetProperty(name, out var property) ? property : default;
+    public static JsonElement PropertyOf(JsonElement value, string name)
+    {
+        if (value.ValueKind == JsonValueKind.Object && value.TryGetProperty(name, out var property))
+        {
+            return property;
+        }
+
+        return default;
+    }
 
     /// <returns>Empty where there is none.</returns>
     public static string TextOf(JsonElement value, string name) => TextOrNull(value, name) ?? "";
 
-    private static string? TextOrNull(JsonElement value, string name) =>
-        PropertyOf(value, name) is { ValueKind: not (JsonValueKind.Undefined or JsonValueKind.Null) } text ? text.ToString() : null;
+    private static string? TextOrNull(JsonElement value, string name)
+    {
+        var property = PropertyOf(value, name);
+        return property.ValueKind is JsonValueKind.Undefined or JsonValueKind.Null ? null : property.ToString();
+    }
+
+    private static string FormatStructField(JsonElement field) =>
+        $"{SqlNames.Quoted(TextOf(field, "name"))} {TypeOf(PropertyOf(field, "schema"))}";
 }

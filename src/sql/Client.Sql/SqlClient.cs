@@ -168,7 +168,12 @@ public sealed class SqlClient : IDisposable
     internal async Task<string?> CheckPropertyAsync(string property, CancellationToken cancellation)
     {
         var response = await _connection.GetAsync($"is_valid_property/{Uri.EscapeDataString(property)}?warning=true", cancellation);
-        return response.ValueKind == JsonValueKind.Object && response.TryGetProperty("warning", out var warning) ? warning.GetString() : null;
+        if (response.ValueKind == JsonValueKind.Object && response.TryGetProperty("warning", out var warning))
+        {
+            return warning.GetString();
+        }
+
+        return null;
     }
 
     internal Task<JsonElement> DescribeAsJsonAsync(string source, CancellationToken cancellation) =>
@@ -176,7 +181,8 @@ public sealed class SqlClient : IDisposable
 
     private async Task<JsonElement> RequestAsync(string sql, string property, CancellationToken cancellation)
     {
-        if (await ExecuteAsync(sql, cancellation) is not [var only] || !only.Json.TryGetProperty(property, out var response))
+        var results = await ExecuteAsync(sql, cancellation);
+        if (results is not [var result] || !result.Json.TryGetProperty(property, out var response))
         {
             throw new SqlClientException(0, $"The server responds to {sql} without {property}.");
         }

@@ -16,9 +16,9 @@ public sealed class SqlQuery : IAsyncEnumerable<SqlRow>, IAsyncDisposable
         _response = response;
         _lines = lines;
         Id = header.TryGetProperty("queryId", out var id) ? id.GetString() : null;
-        Columns = [.. header.GetProperty("columnNames")
-            .EnumerateArray()
-            .Zip(header.GetProperty("columnTypes").EnumerateArray(), (name, type) => new SqlColumn(name.GetString()!, type.GetString()!))];
+        var names = header.GetProperty("columnNames").EnumerateArray();
+        var types = header.GetProperty("columnTypes").EnumerateArray();
+        Columns = [.. names.Zip(types, (name, type) => new SqlColumn(name.GetString()!, type.GetString()!))];
     }
 
     /// <summary>Raised with each new <see cref="Warning"/>, while the rows are read.</summary>

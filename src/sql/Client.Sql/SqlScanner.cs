@@ -15,8 +15,8 @@ internal sealed class SqlScanner
     /// <returns>Whether this is the semicolon that ends a statement.</returns>
     public bool Read(char next)
     {
-        var before = Place;
-        Place = (before, _previous, next) switch
+        var previousRegion = Place;
+        Place = (previousRegion, _previous, next) switch
         {
             (SqlRegion.Code, '-', '-') => SqlRegion.LineComment,
             (SqlRegion.Code, '/', '*') => SqlRegion.BlockComment,
@@ -25,13 +25,13 @@ internal sealed class SqlScanner
             (SqlRegion.Code, _, '"') => SqlRegion.DoubleQuotedName,
             (SqlRegion.Text, _, '\'') or (SqlRegion.Name, _, '`') or (SqlRegion.DoubleQuotedName, _, '"') => SqlRegion.Code,
             (SqlRegion.LineComment, _, '\n') or (SqlRegion.BlockComment, '*', '/') => SqlRegion.Code,
-            _ => before,
+            _ => previousRegion,
         };
         _previous = next;
-        if (IsComment(before))
+        if (IsComment(previousRegion))
         {
             // The character that ends a comment must not also start the next one.
-            _previous = Place == before ? next : '\0';
+            _previous = Place == previousRegion ? next : '\0';
             return false;
         }
 
@@ -49,10 +49,10 @@ internal sealed class SqlScanner
             Last = next;
         }
 
-        return before == SqlRegion.Code && next == ';';
+        return previousRegion == SqlRegion.Code && next == ';';
     }
 
-    private static bool IsComment(SqlRegion place) => place is SqlRegion.LineComment or SqlRegion.BlockComment;
+    private static bool IsComment(SqlRegion region) => region is SqlRegion.LineComment or SqlRegion.BlockComment;
 }
 
 /// <summary>What a character of SQL is part of.</summary>

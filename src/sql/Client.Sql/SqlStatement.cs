@@ -51,7 +51,8 @@ public sealed class SqlStatement
         {
             var sql = value is SqlStatement statement ? statement._text.ToString() : Literal(value);
             // Insert a space if needed: two minus signs would start a comment, and two adjacent strings would merge into one.
-            AppendLiteral(sql.Length > 0 && _scanner.Last == sql[0] && sql[0] is '-' or '\'' ? $" {sql}" : sql);
+            var needsSpace = sql is ['-' or '\'', ..] && _scanner.Last == sql[0];
+            AppendLiteral(needsSpace ? $" {sql}" : sql);
             return;
         }
 
@@ -62,28 +63,52 @@ public sealed class SqlStatement
             SqlRegion.DoubleQuotedName => "\"",
             _ => throw new ArgumentException("A value stands within a comment."),
         };
-        AppendLiteral(
-            (Plain(value) ?? throw new ArgumentException($"A value within quotes is null or a list: {_text}…"))
-                .Replace(quote, quote + quote, StringComparison.Ordinal));
+        var text = Plain(value) ?? throw new ArgumentException($"A value within quotes is null or a list: {_text}…");
+        AppendLiteral(text.Replace(quote, quote + quote, StringComparison.Ordinal));
     }
 
     /// <summary>The text that is sent. It ends with a semicolon.</summary>
-    public override string ToString() => _scanner.Last == ';' ? _text.ToString() : $"{_text}{(_scanner.Place == SqlRegion.LineComment ? "\n" : "")};";
+    public override string ToString()
+    {
+        if (_scanner.Last == ';')
+        {
+            return _text.ToString();
+        }
+
+        // Without a line break, the semicolon would be part of a trailing comment.
+        var lineBreak = _scanner.Place == SqlRegion.LineComment ? "\n" : "";
+        return $"{_text}{lineBreak};";
+    }
 
     private static string Literal(object? value) => value switch
     {
         null => "NULL",
         true => "TRUE",
         false => "FALSE",
-        // With an exponent it is a DOUBLE, without one a DECIMAL.
-        double or float => Plain(value)!.Contains('E', StringComparison.Ordinal) ? Plain(value)! : $"{Plain(value)}E0",
+        double or float => FormatDoubleLiteral(value),
         decimal or sbyte or byte or short or ushort or int or uint or long or ulong or BigInteger => Plain(value)!,
         byte[] bytes => $"TO_BYTES('{Convert.ToBase64String(bytes)}', 'base64')",
-        IEnumerable list and not string => string.Join(", ", list.Cast<object?>().Select(Literal)) is { Length: > 0 } all
-            ? all
-            : throw new ArgumentException("The list is empty, which SQL cannot express."),
+        IEnumerable list and not string => FormatListLiteral(list),
         _ => $"'{Plain(value)!.Replace("'", "''", StringComparison.Ordinal)}'",
     };
+
+    /// <summary>SQL reads a number with an exponent as a DOUBLE, and one without as a DECIMAL.</summary>
+    private static string FormatDoubleLiteral(object number)
+    {
+        var text = Plain(number)!;
+        return text.Contains('E', StringComparison.Ordinal) ? text : $"{text}E0";
+    }
+
+    private static string FormatListLiteral(IEnumerable list)
+    {
+        var text = string.Join(", ", list.Cast<object?>().Select(Literal));
+        if (text.Length == 0)
+        {
+            throw new ArgumentException("The list is empty, which SQL cannot express.");
+        }
+
+        return text;
+    }
 
     /// <returns>Null for null and for lists.</returns>
     /// <exception cref="ArgumentException">SQL has no such value.</exception>

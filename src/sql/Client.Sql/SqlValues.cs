@@ -15,8 +15,11 @@ internal static class SqlValues
     public static string TextOf(DateTimeOffset time) => time.UtcDateTime.ToString(TimestampFormat, CultureInfo.InvariantCulture);
 
     /// <summary>A time of unspecified kind is treated as UTC, like the server's times.</summary>
-    public static string TextOf(DateTime time) =>
-        (time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time).ToString(TimestampFormat, CultureInfo.InvariantCulture);
+    public static string TextOf(DateTime time)
+    {
+        var utcTime = time.Kind == DateTimeKind.Local ? time.ToUniversalTime() : time;
+        return utcTime.ToString(TimestampFormat, CultureInfo.InvariantCulture);
+    }
 
     public static string TextOf(TimeOnly time) => time.ToString("HH:mm:ss.fff", CultureInfo.InvariantCulture);
 
@@ -30,9 +33,12 @@ internal static class SqlValues
 
         try
         {
-            return typeof(T) == typeof(string) && value.ValueKind is not (JsonValueKind.String or JsonValueKind.Null)
-                ? (T)(object)value.GetRawText()
-                : Read<T>(value);
+            if (typeof(T) == typeof(string) && value.ValueKind is not (JsonValueKind.String or JsonValueKind.Null))
+            {
+                return (T)(object)value.GetRawText();
+            }
+
+            return Read<T>(value);
         }
         catch (Exception e) when (e is JsonException or FormatException or NotSupportedException)
         {
@@ -59,14 +65,14 @@ internal static class SqlValues
         using (var writer = new Utf8JsonWriter(json))
         {
             writer.WriteStartObject();
-            var fits = false;
+            var hasMatchingProperty = false;
             for (var i = 0; i < columns.Count; i++)
             {
-                fits |= WriteProperty(writer, columns[i].Name, values[i], type);
+                hasMatchingProperty |= WriteProperty(writer, columns[i].Name, values[i], type);
             }
 
             writer.WriteEndObject();
-            if (!fits)
+            if (!hasMatchingProperty)
             {
                 throw new InvalidCastException(
                     $"{typeof(T).Name} has no property for any of the columns {string.Join(", ", columns.Select(column => column.Name))}.");
@@ -97,14 +103,14 @@ internal static class SqlValues
     }
 
     /// <summary>Whether a .NET property name matches a column name: <c>WeightG</c> matches <c>WEIGHT_G</c>.</summary>
-    public static bool AreSame(string one, string other)
+    public static bool AreSame(string name, string other)
     {
-        if (one.Equals(other, StringComparison.OrdinalIgnoreCase))
+        if (name.Equals(other, StringComparison.OrdinalIgnoreCase))
         {
             return true;
         }
 
-        return one.Replace("_", "", StringComparison.Ordinal)
+        return name.Replace("_", "", StringComparison.Ordinal)
             .Equals(other.Replace("_", "", StringComparison.Ordinal), StringComparison.OrdinalIgnoreCase);
     }
 
@@ -177,16 +183,25 @@ internal static class SqlValues
     }
 
     /// <summary>Writes an object with the names that the fields of a row or STRUCT have.</summary>
-    /// <param name="nameOf">Formats a name for the server, which converts column names to upper case, but not field names.</param>
-    private static void WriteFields(Utf8JsonWriter writer, JsonElement value, JsonElement fields, Func<string, string> nameOf)
+    /// <param name="formatName">Formats a name for the server, which converts column names to upper case, but not field names.</param>
+    private static void WriteFields(Utf8JsonWriter writer, JsonElement value, JsonElement fields, Func<string, string> formatName)
     {
         writer.WriteStartObject();
         foreach (var property in value.EnumerateObject())
         {
             var field = fields.EnumerateArray().FirstOrDefault(field => AreSame(field.GetProperty("name").GetString()!, property.Name));
-            // Send a property that matches no column unchanged. It may be a pseudocolumn such as ROWTIME; otherwise the server reports the error.
-            writer.WritePropertyName(field.ValueKind == JsonValueKind.Undefined ? property.Name : nameOf(field.GetProperty("name").GetString()!));
-            WriteValue(writer, property.Value, field.ValueKind == JsonValueKind.Undefined ? field : field.GetProperty("schema"));
+            if (field.ValueKind == JsonValueKind.Undefined)
+            {
+                // Send a property that matches no column unchanged. It may be a pseudocolumn such as ROWTIME;
+                // otherwise the server reports the error.
+                writer.WritePropertyName(property.Name);
+                property.Value.WriteTo(writer);
+            }
+            else
+            {
+                writer.WritePropertyName(formatName(field.GetProperty("name").GetString()!));
+                WriteValue(writer, property.Value, field.GetProperty("schema"));
+            }
         }
 
         writer.WriteEndObject();
@@ -240,10 +255,15 @@ internal static class SqlValues
     /// <summary>Times without a zone are UTC.</summary>
     private sealed class TimestampConverter : JsonConverter<DateTimeOffset>
     {
-        public override DateTimeOffset Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-            reader.TokenType == JsonTokenType.Number
-                ? DateTimeOffset.FromUnixTimeMilliseconds(reader.GetInt64())
-                : DateTimeOffset.Parse(reader.GetString()!, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal);
+        public override DateTimeOffset Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
+        {
+            if (reader.TokenType == JsonTokenType.Number)
+            {
+                return DateTimeOffset.FromUnixTimeMilliseconds(reader.GetInt64());
+            }
+
+            return DateTimeOffset.Parse(reader.GetString()!, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal);
+        }
 
         public override void Write(Utf8JsonWriter writer, DateTimeOffset value, JsonSerializerOptions options) =>
             writer.WriteStringValue(TextOf(value));
@@ -251,11 +271,16 @@ internal static class SqlValues
 
     private sealed class LocalTimestampConverter : JsonConverter<DateTime>
     {
-        public override DateTime Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-            reader.TokenType == JsonTokenType.Number
-                ? DateTimeOffset.FromUnixTimeMilliseconds(reader.GetInt64()).UtcDateTime
-                : DateTime.Parse(
-                    reader.GetString()!, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal);
+        public override DateTime Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
+        {
+            if (reader.TokenType == JsonTokenType.Number)
+            {
+                return DateTimeOffset.FromUnixTimeMilliseconds(reader.GetInt64()).UtcDateTime;
+            }
+
+            var styles = DateTimeStyles.AssumeUniversal | DateTimeStyles.AdjustToUniversal;
+            return DateTime.Parse(reader.GetString()!, CultureInfo.InvariantCulture, styles);
+        }
 
         public override void Write(Utf8JsonWriter writer, DateTime value, JsonSerializerOptions options) => writer.WriteStringValue(TextOf(value));
     }

@@ -29,10 +29,15 @@ public sealed class PostgresModule : NodeModule
 
     private static ServiceAddress? ChooseAddress(GivenSettings given)
     {
-        var sql = given.AddressOf(SqlModule.Port)?.Address;
+        var sqlAddress = given.AddressOf(SqlModule.Port)?.Address;
         if (!given.Own.TryGetValue(Port.Setting, out var text))
         {
-            return sql is not null && HasDefault(sql, given) ? new ServiceAddress(sql with { Port = Port.DefaultPort }, IsDefault: true) : null;
+            if (sqlAddress is null || !HasDefault(sqlAddress, given))
+            {
+                return null;
+            }
+
+            return new ServiceAddress(sqlAddress with { Port = Port.DefaultPort }, IsDefault: true);
         }
 
         if (ServiceAddress.Parse(text, Port.Setting) is not { } address)
@@ -40,7 +45,7 @@ public sealed class PostgresModule : NodeModule
             return null;
         }
 
-        if (sql is null)
+        if (sqlAddress is null)
         {
             throw new StartupException($"{Port.Setting} needs SQL, which {SqlModule.Port.Setting} switches off. Give that an address too.");
         }
@@ -48,15 +53,20 @@ public sealed class PostgresModule : NodeModule
         return new ServiceAddress(address, IsDefault: false);
     }
 
-    /// <summary>The default is on the host of SQL's own address, so that it reaches no further.</summary>
+    /// <summary>By default, the listener binds to the SQL server's host, so that it is no more exposed.</summary>
     /// <remarks>
-    /// There is none where SQL has another port than its usual one, as with several nodes on one machine. There is also none where other machines
-    /// reach SQL without a login: a proxy or a firewall may guard that port, and would not guard this one.
+    /// There is no default listener if SQL uses a custom port, as with several nodes on one machine, or if other
+    /// machines reach SQL without authentication: a proxy or firewall that guards that port would not guard this one.
     /// </remarks>
     private static bool HasDefault(HostPort sql, GivenSettings given)
     {
         var isLocal = sql.Host == "localhost" || (IPAddress.TryParse(sql.Host, out var ip) && IPAddress.IsLoopback(ip));
-        return sql.Port == SqlModule.Port.DefaultPort && (isLocal || HttpSettings.Read(given.Own).Authentication.Count > 0);
+        if (sql.Port != SqlModule.Port.DefaultPort)
+        {
+            return false;
+        }
+
+        return isLocal || HttpSettings.Read(given.Own).Authentication.Count > 0;
     }
 }
 

@@ -20,12 +20,18 @@ internal sealed class PostgresService(NodeContext node, PostgresSettings setting
         server.ListenForPostgres(listen, CreateLogins());
     }
 
-    private PostgresLogins? CreateLogins() => Node.Http.LoginsFor("PostgreSQL's protocol", "postgres") is not { } users
-        ? null
-        : new PostgresLogins(users.Logins, users.Authorizer, users.RefuseAsync)
+    private PostgresLogins? CreateLogins()
+    {
+        if (Node.Http.LoginsFor("PostgreSQL's protocol", "postgres") is not { } users)
+        {
+            return null;
+        }
+
+        return new PostgresLogins(users.Logins, users.Authorizer, users.RefuseAsync)
         {
             AcceptsPasswords = users.AcceptsPasswords,
             AcceptsTokens = users.AcceptsTokens,
             Scram = settings.PlainPasswords ? null : users.Scram,
         };
+    }
 }

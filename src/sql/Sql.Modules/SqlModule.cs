@@ -22,7 +22,7 @@ public sealed class SqlModule : NodeModule
 
     public override object ReadSettings(GivenSettings given)
     {
-        // A method group would load the server's assembly also where there is no key.
+        // Keep the lambda: a method group would load the server's assembly even if there is no key to check.
         given.CheckKeys(Server, key => SqlOptions.CheckKey(key));
         return new SqlSettings(given.Section(Server));
     }
@@ -38,10 +38,10 @@ public sealed class SqlModule : NodeModule
         node.Add(new SqlService(node, node.Configuration.SettingsOf<SqlSettings>(), node.Get<SchemasService>()));
 }
 
-/// <param name="Values">By ksqlDB's names.</param>
+/// <param name="Values">The settings, keyed by their names in ksqlDB.</param>
 public sealed record SqlSettings(IReadOnlyDictionary<string, string> Values)
 {
-    /// <summary>The default is a constant, which loads no assembly.</summary>
+    /// <summary>The default is a constant, so reading it does not load the server's assembly.</summary>
     internal string CommandTopic => Values.TryGetValue("ksql.service.id", out var id) ? CommandTopicOf(id) : SqlOptions.DefaultCommandTopic;
 
     private static string CommandTopicOf(string serviceId) => new SqlOptions { ServiceId = serviceId }.CommandTopic;

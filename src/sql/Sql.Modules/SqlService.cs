@@ -26,10 +26,13 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
     /// <summary>Short if the drain has not finished: queries have had their time, and are now waiting for a cluster that is gone.</summary>
     public override TimeSpan StopTimeout => TimeSpan.FromSeconds(_ending is { IsCompleted: false } ? 1 : 10);
 
-    /// <summary>Null until it is loaded, when it has ended, and where it is switched off.</summary>
+    /// <summary>Null before the server is loaded, after it has stopped, and if SQL is disabled.</summary>
     public SqlServer? Server { get; private set; }
 
-    /// <summary>A file of queries and a processing log are work without a statement. Errors in custom functions are logged early.</summary>
+    /// <summary>
+    /// A queries file and a processing log need the server before any statement arrives. Custom functions load at
+    /// start so that their errors are logged early.
+    /// </summary>
     protected override bool LoadsAtStart => settings.Values.Keys.Any(
         key => key is "ksql.queries.file" or "ksql.extension.dir" || key.StartsWith("ksql.logging.processing.", StringComparison.Ordinal));
 
@@ -61,12 +64,19 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
     protected override async Task StopServerAsync()
     {
         await DrainServerAsync();
-        await (_client?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (_client is { } client)
+        {
+            await client.DisposeAsync();
+        }
     }
 
     protected override async Task KillServerAsync()
     {
-        await (Server?.AbortAsync() ?? Task.CompletedTask);
+        if (Server is { } server)
+        {
+            await server.AbortAsync();
+        }
+
         await StopServerAsync();
     }
 
@@ -108,14 +118,17 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
             return options;
         }
 
-        if (Node.EndpointOf("connect")?.Address is { } own)
+        if (Node.EndpointOf("connect")?.Address is { } localWorkerUrl)
         {
-            return options with { ConnectUrl = own, ConnectHandler = Node.Http.HandlerFor(Name) };
+            return options with { ConnectUrl = localWorkerUrl, ConnectHandler = Node.Http.HandlerFor(Name) };
         }
 
-        return Node.Configuration.Remote is { } remote && remote.UrlOf(RemoteSettings.ConnectUrl) is { } url
-            ? options with { ConnectUrl = url, ConnectHandler = remote.CreateHandler() }
-            : options;
+        if (Node.Configuration.Remote is { } remote && remote.UrlOf(RemoteSettings.ConnectUrl) is { } url)
+        {
+            return options with { ConnectUrl = url, ConnectHandler = remote.CreateHandler() };
+        }
+
+        return options;
     }
 
     private async Task EndAsync()
@@ -124,6 +137,9 @@ internal sealed class SqlService(NodeContext node, SqlSettings settings, Schemas
         var server = Server;
         Server = null;
         Address = null;
-        await (server?.DisposeAsync() ?? ValueTask.CompletedTask);
+        if (server is not null)
+        {
+            await server.DisposeAsync();
+        }
     }
 }

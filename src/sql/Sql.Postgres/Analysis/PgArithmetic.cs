@@ -3,12 +3,16 @@ namespace Milena.Sql.Postgres.Analysis;
 /// <summary>Arithmetic in PostgreSQL's dialect. An overflow and a division by zero are errors.</summary>
 internal static class PgArithmetic
 {
+    // Results of PgTypes.RankOf. The integer types rank below numeric, and double precision above real.
+    public const int NumericRank = 3;
+    private const int RealRank = 4;
+
     /// <returns>Null if values of the type have no such operation.</returns>
     public static Func<object, object, object?>? Find(string sign, SqlType type) => PgTypes.RankOf(type) switch
     {
         < 0 => null,
-        < 3 => OfIntegers(sign[0], type),
-        3 => sign switch
+        < NumericRank => OfIntegers(sign[0], type),
+        NumericRank => sign switch
         {
             "+" => PgNumbers.Add,
             "-" => PgNumbers.Subtract,
@@ -17,7 +21,7 @@ internal static class PgArithmetic
             _ => PgNumbers.Remainder,
         },
         _ when sign == "%" => null,
-        4 => (x, y) => PgCasts.Real(Calculate(sign[0], (double)x, (double)y)),
+        RealRank => (x, y) => PgCasts.Real(Calculate(sign[0], (double)x, (double)y)),
         _ => (x, y) => Calculate(sign[0], (double)x, (double)y),
     };
 
@@ -40,10 +44,15 @@ internal static class PgArithmetic
         {
             try
             {
-                var x = PgCasts.Long(left);
-                var y = PgCasts.Long(right);
-                var result = checked(sign switch { '+' => x + y, '-' => x - y, '*' => x * y, '/' => x / y, _ => y == -1 ? 0 : x % y });
-                return isLong ? result : (object)checked(isShort ? (short)result : (int)result);
+                var result = CalculateInteger(sign, PgCasts.Long(left), PgCasts.Long(right));
+                if (isLong)
+                {
+                    return result;
+                }
+
+                // A smallint has the range of a short, but is boxed as an int.
+                int narrowed = checked(isShort ? (short)result : (int)result);
+                return narrowed;
             }
             catch (OverflowException)
             {
@@ -52,7 +61,30 @@ internal static class PgArithmetic
         };
     }
 
-    private static double Calculate(char sign, double x, double y) => sign == '/' && y == 0 && !double.IsNaN(x)
-        ? throw new DivideByZeroException()
-        : Checked(sign switch { '+' => x + y, '-' => x - y, '*' => x * y, _ => x / y }, x, y);
+    private static long CalculateInteger(char sign, long x, long y) => sign switch
+    {
+        '+' => checked(x + y),
+        '-' => checked(x - y),
+        '*' => checked(x * y),
+        '/' => checked(x / y),
+        // long.MinValue % -1 overflows in .NET.
+        _ => y == -1 ? 0 : x % y,
+    };
+
+    private static double Calculate(char sign, double x, double y)
+    {
+        if (sign == '/' && y == 0 && !double.IsNaN(x))
+        {
+            throw new DivideByZeroException();
+        }
+
+        var result = sign switch
+        {
+            '+' => x + y,
+            '-' => x - y,
+            '*' => x * y,
+            _ => x / y,
+        };
+        return Checked(result, x, y);
+    }
 }

@@ -53,14 +53,17 @@ internal sealed partial class PgCompiler
         {
             ("COALESCE", [_, ..]) => Coalesce(arguments),
             ("GREATEST" or "LEAST", [_, ..]) => Extreme(call.Name, arguments),
-            ("NULLIF", [var value, var other]) => NullIf(value.IsUntyped ? Cast(value, TypeOf(value, other)!) : value, other),
+            ("NULLIF", [var value, var other]) => NullIf(value, other),
             ("MOD", [var left, var right]) => Operator("%", left, right),
-            ("PG_TYPEOF", [var value]) => Constant(PgTypes.RegType, context.Catalog.OidOf(PgTypes.RegType, PgTypes.NameOf(Settled(value).Type!))),
+            ("PG_TYPEOF", [var value]) => CompilePgTypeOf(value),
             _ when PgFunctions.All.Has(call.Name) => Apply(call.Name, arguments) ?? throw NoFunction(call.Name, arguments),
             (_, [var value]) when PgTypes.Find(name) is { } type && !PgTypes.IsAbsent(type) => Cast(value, type),
             _ => Other(call.Name, arguments),
         };
     }
+
+    private Compiled CompilePgTypeOf(Compiled value) =>
+        Constant(PgTypes.RegType, context.Catalog.OidOf(PgTypes.RegType, PgTypes.NameOf(Settled(value).Type!)));
 
     private Compiled Coalesce(Compiled[] arguments)
     {
@@ -80,18 +83,47 @@ internal sealed partial class PgCompiler
     private Compiled Extreme(string name, Compiled[] arguments)
     {
         var (type, values) = Unify(arguments, name);
-        var beats = Operator(name == "LEAST" ? "<" : ">", Slot(type, 0), Slot(type, 1));
-        return Of(type, values, row => values.Select(value => value.Evaluate(row))
-            .Aggregate((best, next) => best is null || beats.Evaluate([next, best]) is true ? next : best));
+        var sign = name == "LEAST" ? "<" : ">";
+        var isBetter = Operator(sign, Slot(type, 0), Slot(type, 1));
+        return Of(type, values, row =>
+        {
+            object? best = null;
+            foreach (var value in values)
+            {
+                var candidate = value.Evaluate(row);
+                if (best is null || isBetter.Evaluate([candidate, best]) is true)
+                {
+                    best = candidate;
+                }
+            }
+
+            return best;
+        });
     }
 
     private Compiled NullIf(Compiled value, Compiled other)
     {
+        if (value.IsUntyped)
+        {
+            value = Cast(value, TypeOf(value, other)!);
+        }
+
         // The result has the type of the comparison, unless both are integers or texts.
-        var type = TypeOf(value, other) is { } common && PgTypes.RankOf(common) > 2 && value.Type != PgTypes.Real ? common : value.Type!;
+        var type = value.Type!;
+        if (TypeOf(value, other) is { } common
+            && PgTypes.RankOf(common) >= PgArithmetic.NumericRank
+            && value.Type != PgTypes.Real)
+        {
+            type = common;
+        }
+
         value = Cast(value, type);
         var isEqual = Test("=", value, other);
-        return Of(type, [value, other], row => value.Evaluate(row) is var known && isEqual(known, row) is not true ? known : null);
+        return Of(type, [value, other], row =>
+        {
+            var operand = value.Evaluate(row);
+            return isEqual(operand, row) is true ? null : operand;
+        });
     }
 
     /// <summary>Calls a function of ksqlDB or of a user. Such a function has its own meaning, and its own types.</summary>
@@ -102,12 +134,20 @@ internal sealed partial class PgCompiler
             throw NoFunction(name, arguments);
         }
 
-        var plain = System.Array.ConvertAll(arguments, ForKsql);
+        var ksqlArguments = System.Array.ConvertAll(arguments, ForKsql);
         try
         {
-            var (function, parameters, result) = others.Find(name, [.. plain.Select(argument => argument.Type)]);
-            plain = [.. plain.Select((argument, index) => parameters[index] is AnyType ? argument : argument.As(parameters[index]))];
-            return Strict(result, new Compiled(null, row => row), row => ExpressionCompiler.Invoke(function, result, plain, (object?[])row));
+            var (function, parameters, result) = others.Find(name, [.. ksqlArguments.Select(argument => argument.Type)]);
+            for (var i = 0; i < ksqlArguments.Length; i++)
+            {
+                if (parameters[i] is not AnyType)
+                {
+                    ksqlArguments[i] = ksqlArguments[i].As(parameters[i]);
+                }
+            }
+
+            var wholeRow = new Compiled(null, row => row);
+            return Strict(result, wholeRow, row => ExpressionCompiler.Invoke(function, result, ksqlArguments, (object?[])row));
         }
         catch (SqlException e) when (e.State is null)
         {
@@ -115,58 +155,104 @@ internal sealed partial class PgCompiler
         }
     }
 
-    private Compiled ForKsql(Compiled value) => value.Type switch
+    private Compiled ForKsql(Compiled value)
     {
-        null => value,
-        _ when value.IsUntyped || PgTypes.IsText(value.Type) || PgTypes.IsJson(value.Type) || value.Type == PgTypes.Uuid =>
-            Cast(value, SqlType.String),
-        _ when value.Type == PgTypes.Smallint => Cast(value, SqlType.Integer),
-        _ when value.Type == PgTypes.Numeric && value.IsConstant && value.Evaluate([]) is { } number => value with { Type = Decimals.TypeOf(number) },
-        _ when value.Type == PgTypes.Numeric || value.Type == PgTypes.Real => Cast(value, SqlType.Double),
-        _ when PgTypes.IsTimestamp(value.Type) =>
-            Strict(SqlType.Timestamp, value, time => time is PreciseTime fine ? (fine.Micros - PgTimes.Modulo(fine.Micros, 1000)) / 1000 : time),
-        _ when value.Type == SqlType.Time => Strict(SqlType.Time, value, time => (int)(PgTimes.MicrosOf(time) / 1000)),
-        _ => value,
-    };
+        if (value.Type is not { } type)
+        {
+            return value;
+        }
+
+        var isStringInKsql = PgTypes.IsText(type) || PgTypes.IsJson(type) || type == PgTypes.Uuid;
+        if (value.IsUntyped || isStringInKsql)
+        {
+            return Cast(value, SqlType.String);
+        }
+
+        if (type == PgTypes.Smallint)
+        {
+            return Cast(value, SqlType.Integer);
+        }
+
+        if (type == PgTypes.Numeric && value.IsConstant && value.Evaluate([]) is { } number)
+        {
+            return value with { Type = Decimals.TypeOf(number) };
+        }
+
+        if (type == PgTypes.Numeric || type == PgTypes.Real)
+        {
+            return Cast(value, SqlType.Double);
+        }
+
+        // ksqlDB counts time in milliseconds.
+        if (PgTypes.IsTimestamp(type))
+        {
+            return Strict(SqlType.Timestamp, value, FloorToMilliseconds);
+        }
+
+        if (type == SqlType.Time)
+        {
+            return Strict(SqlType.Time, value, time => (int)(PgTimes.MicrosOf(time) / 1000));
+        }
+
+        return value;
+    }
+
+    private static object FloorToMilliseconds(object timestamp)
+    {
+        if (timestamp is not PreciseTime precise)
+        {
+            return timestamp;
+        }
+
+        return (precise.Micros - PgTimes.Modulo(precise.Micros, 1000)) / 1000;
+    }
 
     /// <returns>Null if no function or operator of this name takes the arguments.</returns>
     private Compiled? Apply(string name, Compiled[] arguments)
     {
-        if (PgFunctions.All.Find(name, [.. arguments.Select(argument => argument.IsUntyped ? null : argument.Type)]) is not var (form, types, result))
+        var argumentTypes = arguments.Select(argument => argument.IsUntyped ? null : argument.Type);
+        if (PgFunctions.All.Find(name, [.. argumentTypes]) is not var (overload, types, result))
         {
             return null;
         }
 
         var values = arguments.Select((argument, index) => Cast(argument, types[index])).ToArray();
-        var call = new PgCall(
-            context, [.. arguments.Select((argument, index) => PgTypes.FirstIndexOf(argument.Type) == 0 ? argument.Type! : types[index])], result);
-        var body = form.Body;
-        var takesNull = form.AcceptsNull;
-        return form.IsVolatile || form.IsTable || !values.All(value => value.IsConstant)
-            ? new Compiled(result, Invoke)
-            : Of(result, values, row => context.Keep(Invoke(row)));
 
-        object? Invoke(object?[] row)
+        // A zero-based vector keeps its own type, so that the function knows its lower bound.
+        var callTypes = arguments.Select(
+            (argument, index) => PgTypes.FirstIndexOf(argument.Type) == 0 ? argument.Type! : types[index]);
+        var call = new PgCall(context, [.. callTypes], result);
+        var body = overload.Body;
+        var takesNull = overload.AcceptsNull;
+        if (overload.IsVolatile || overload.IsTable || !values.All(value => value.IsConstant))
         {
-            var given = new object?[values.Length];
+            return new Compiled(result, InvokeFunction);
+        }
+
+        return Of(result, values, row => context.Keep(InvokeFunction(row)));
+
+        object? InvokeFunction(object?[] row)
+        {
+            var argumentValues = new object?[values.Length];
             var bytes = 0L;
-            for (var i = 0; i < given.Length; i++)
+            for (var i = 0; i < argumentValues.Length; i++)
             {
-                if ((given[i] = values[i].Evaluate(row)) is null && !takesNull)
+                argumentValues[i] = values[i].Evaluate(row);
+                if (argumentValues[i] is null && !takesNull)
                 {
                     return null;
                 }
 
-                if (given.Length > Sizes.FewValues)
+                if (argumentValues.Length > Sizes.FewValues)
                 {
-                    Sizes.Counted(given[i], ref bytes);
+                    Sizes.Counted(argumentValues[i], ref bytes);
                 }
             }
 
             try
             {
                 // Functions that escape or encode can double a text with each call.
-                var value = body(call, given);
+                var value = body(call, argumentValues);
                 PgText.CheckLimit(value switch { string text => text.Length, byte[] data => data.Length, _ => 0 });
                 return value;
             }

@@ -5,7 +5,7 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Postgres.Analysis;
 
-/// <summary>Logic with three values, comparisons and arithmetic. Other operators are functions.</summary>
+/// <summary>Three-valued logic, comparisons and arithmetic. Other operators are functions.</summary>
 internal sealed partial class PgCompiler
 {
     private const string NotDistinct = "IS NOT DISTINCT";
@@ -20,7 +20,8 @@ internal sealed partial class PgCompiler
             return Comparison(sign, left, right);
         }
 
-        if (sign is "+" or "-" or "*" or "/" or "%" && TypeOf(left, right) is { } type && PgArithmetic.Find(sign, type) is { } calculate)
+        var isArithmetic = sign is "+" or "-" or "*" or "/" or "%";
+        if (isArithmetic && TypeOf(left, right) is { } type && PgArithmetic.Find(sign, type) is { } calculate)
         {
             type = PgTypes.Unlimited(type);
             return Strict(type, Cast(left, type), Cast(right, type), calculate);
@@ -37,7 +38,13 @@ internal sealed partial class PgCompiler
         if (first is null || second is null)
         {
             // A literal is not cut to the length of a "char".
-            return (first ?? second) is { } known && known != PgTypes.Char ? PgTypes.Unlimited(known) : SqlType.String;
+            var knownType = first ?? second;
+            if (knownType is null || knownType == PgTypes.Char)
+            {
+                return SqlType.String;
+            }
+
+            return PgTypes.Unlimited(knownType);
         }
 
         // A real has too few digits for the other numbers.
@@ -45,19 +52,22 @@ internal sealed partial class PgCompiler
         return type == PgTypes.Real && first != second ? SqlType.Double : type;
     }
 
-    private static SqlException NoOperator(string sign, Compiled? left, Compiled right) => SqlError.Of(
-        SqlError.UndefinedFunction,
-        $"operator does not exist: {(left is null ? "" : Shown(left) + " ")}{(sign == NotDistinct ? "=" : sign)} {Shown(right)}");
+    private static SqlException NoOperator(string sign, Compiled? left, Compiled right)
+    {
+        var leftType = left is null ? "" : Shown(left) + " ";
+        var symbol = sign == NotDistinct ? "=" : sign;
+        return SqlError.Of(SqlError.UndefinedFunction, $"operator does not exist: {leftType}{symbol} {Shown(right)}");
+    }
 
     private static string Shown(Compiled value) => PgTypes.Display(value.IsUntyped ? null : value.Type);
 
-    /// <summary>A value that is read from a place of a small row, which the caller makes for each evaluation.</summary>
+    /// <summary>A slot reads one index of an array of operands, which the caller passes instead of a row.</summary>
     private static Compiled Slot(SqlType? type, int index) => new(type, row => row[index]);
 
-    /// <summary>A constant needs no place, and a literal must stay one to take a type.</summary>
+    /// <summary>A constant needs no slot, and a literal must remain a literal so that its type is inferred.</summary>
     private static Compiled SlotFor(Compiled value, int index) => value.IsConstant ? value : Slot(value.Type, index);
 
-    /// <param name="decisive">The value of a part that decides: true for OR, and false for AND.</param>
+    /// <param name="decisive">The operand value that short-circuits: true for OR, and false for AND.</param>
     private static Compiled Logic(bool decisive, params Compiled[] parts) => Of(SqlType.Boolean, parts, row =>
     {
         var result = Box(!decisive);
@@ -69,7 +79,10 @@ internal sealed partial class PgCompiler
                 return value;
             }
 
-            result = value is null ? null : result;
+            if (value is null)
+            {
+                result = null;
+            }
         }
 
         return result;
@@ -97,9 +110,12 @@ internal sealed partial class PgCompiler
 
     private Compiled IsNull(Expression expression, bool isNull)
     {
-        var values = (expression is RowOf row ? row.Items : [expression]).Select(Compile);
-        var tests = values.Select(value => Of(SqlType.Boolean, [value], input => Box((value.Evaluate(input) is null) == isNull))).ToArray();
-        return tests is [var only] ? only : Logic(false, tests);
+        var operands = expression is RowOf row ? row.Items : [expression];
+        var tests = operands.Select(Compile).Select(CreateTest).ToArray();
+        return tests is [var only] ? only : Logic(decisive: false, tests);
+
+        Compiled CreateTest(Compiled value) =>
+            Of(SqlType.Boolean, [value], input => Box((value.Evaluate(input) is null) == isNull));
     }
 
     private Compiled Binary(Binary binary)
@@ -110,9 +126,10 @@ internal sealed partial class PgCompiler
                 // A long chain is a left-deep tree. Use a loop, to avoid one level of recursion per part.
                 var parts = new Stack<Expression>();
                 var first = (Expression)binary;
-                for (; first is Binary chain && chain.Operator == binary.Operator; first = chain.Left)
+                while (first is Binary chain && chain.Operator == binary.Operator)
                 {
                     parts.Push(chain.Right);
+                    first = chain.Left;
                 }
 
                 return Logic(binary.Operator == "OR", [.. parts.Prepend(first).Select(part => Condition(part, binary.Operator))]);
@@ -121,13 +138,14 @@ internal sealed partial class PgCompiler
             case { Left: RowOf left, Right: RowOf right }:
                 return Rows(binary.Operator, [.. left.Items.Select(Compile)], [.. right.Items.Select(Compile)]);
             default:
-                return Operator(
-                    binary.Operator, binary.Right is Literal ? Compile(binary.Left) : Operand(binary.Left), Operand(binary.Right));
+                var leftOperand = binary.Right is Literal ? Compile(binary.Left) : Operand(binary.Left);
+                return Operator(binary.Operator, leftOperand, Operand(binary.Right));
         }
     }
 
     private Compiled Comparison(string sign, Compiled left, Compiled right)
     {
+        // Row constructors name their fields f1, f2 and so on.
         if (left.Type is StructType { Fields: [("f1", _), ..] } first && right.Type is StructType { Fields: [("f1", _), ..] } second)
         {
             return Rows(sign, [.. first.Fields.Select((_, at) => Field(left, at))], [.. second.Fields.Select((_, at) => Field(right, at))]);
@@ -135,25 +153,35 @@ internal sealed partial class PgCompiler
 
         var isEquality = sign is "=" or "<>" or NotDistinct;
         var type = TypeOf(left, right);
-        if (type is null || type == PgTypes.Json || (!isEquality && (type is MapType || type == PgTypes.Jsonb)))
+        var lacksOrdering = !isEquality && (type is MapType || type == PgTypes.Jsonb);
+        if (type is null || type == PgTypes.Json || lacksOrdering)
         {
             throw NoOperator(sign, left, right);
         }
 
-        (left, right) = (Comparable(left, type), Comparable(right, type));
-        Func<object, object, int> compare = type == SqlType.Double || type == PgTypes.Real ? (x, y) => Compare((double)x, (double)y) : Values.Compare;
+        left = Comparable(left, type);
+        right = Comparable(right, type);
+        if (sign == NotDistinct)
+        {
+            return Of(SqlType.Boolean, [left, right], row => Box(Values.AreEqual(left.Evaluate(row), right.Evaluate(row))));
+        }
+
+        Func<object, object, int> compare = Values.Compare;
+        if (type == SqlType.Double || type == PgTypes.Real)
+        {
+            compare = (x, y) => Compare((double)x, (double)y);
+        }
+
         Func<object, object, object?> test = sign switch
         {
-            "=" or NotDistinct => (x, y) => Box(Values.AreEqual(x, y)),
+            "=" => (x, y) => Box(Values.AreEqual(x, y)),
             "<>" => (x, y) => Box(!Values.AreEqual(x, y)),
             "<" => (x, y) => Box(compare(x, y) < 0),
             "<=" => (x, y) => Box(compare(x, y) <= 0),
             ">" => (x, y) => Box(compare(x, y) > 0),
             _ => (x, y) => Box(compare(x, y) >= 0),
         };
-        return sign == NotDistinct
-            ? Of(SqlType.Boolean, [left, right], row => Box(Values.AreEqual(left.Evaluate(row), right.Evaluate(row))))
-            : Strict(SqlType.Boolean, left, right, test);
+        return Strict(SqlType.Boolean, left, right, test);
     }
 
     /// <summary>Casts a value for a comparison. The spaces that pad a <c>character(n)</c> do not count.</summary>
@@ -172,15 +200,15 @@ internal sealed partial class PgCompiler
             return Logic(sign == "<>", [.. left.Zip(right, (first, second) => Operator(sign, first, second))]);
         }
 
-        Compiled[] Tests(string by) => [.. left.Zip(right, (first, second) => Operator(by, SlotFor(first, 0), SlotFor(second, 1)))];
-        var equal = Tests("=");
-        var tests = Tests(sign);
+        Compiled[] CompileFieldTests(string fieldSign) => [.. left.Zip(right, (first, second) => Operator(fieldSign, SlotFor(first, 0), SlotFor(second, 1)))];
+        var equalityTests = CompileFieldTests("=");
+        var tests = CompileFieldTests(sign);
         return Of(SqlType.Boolean, [.. left, .. right], row =>
         {
             for (var i = 0; ; i++)
             {
                 object?[] pair = [left[i].Evaluate(row), right[i].Evaluate(row)];
-                if (i == left.Length - 1 || equal[i].Evaluate(pair) is not true)
+                if (i == left.Length - 1 || equalityTests[i].Evaluate(pair) is not true)
                 {
                     return tests[i].Evaluate(pair);
                 }
@@ -197,15 +225,17 @@ internal sealed partial class PgCompiler
     }
 
     /// <summary>Compares field by field, so that a literal in a row takes the type of the field that it meets.</summary>
-    private Compiled RowIn(RowOf wanted, List<RowOf> rows)
+    private Compiled RowIn(RowOf subject, List<RowOf> rows)
     {
-        rows.ForEach(row => CheckFields(wanted.Items.Count, row.Items.Count));
-        Compiled[] fields = [.. wanted.Items.Select(Compile)];
+        rows.ForEach(row => CheckFields(subject.Items.Count, row.Items.Count));
+        Compiled[] fields = [.. subject.Items.Select(Compile)];
         var tests = rows.ConvertAll(row => row.Items.Select((item, at) => Test("=", fields[at], Compile(item))).ToArray());
         return new Compiled(SqlType.Boolean, row =>
         {
-            var known = System.Array.ConvertAll(fields, field => field.Evaluate(row));
-            return Decide(true, tests.Select(all => Decide(false, all.Select((test, at) => test(known[at], row)))));
+            var operands = System.Array.ConvertAll(fields, field => field.Evaluate(row));
+            var rowMatches = tests.Select(
+                fieldTests => Decide(decisive: false, fieldTests.Select((test, index) => test(operands[index], row))));
+            return Decide(decisive: true, rowMatches);
         });
     }
 
@@ -213,32 +243,47 @@ internal sealed partial class PgCompiler
     private Func<object?, object?[], object?> Test(string sign, Compiled value, Compiled other)
     {
         var test = Operator(sign, SlotFor(value, 0), SlotFor(other, 1));
-        return (known, row) => test.Evaluate([known, other.IsConstant ? null : other.Evaluate(row)]);
+        return (operand, row) => test.Evaluate([operand, other.IsConstant ? null : other.Evaluate(row)]);
     }
 
     private Compiled Between(Expression subject, Expression from, Expression to, bool isSymmetric)
     {
         Compiled[] parts = [Compile(subject), Operand(from), Operand(to)];
-        var isCheap = !isSymmetric && (subject is ColumnReference || parts[0].IsConstant);
-        var slots = parts.Select((part, index) => isCheap ? part : SlotFor(part, index)).ToArray();
-        Compiled Within(int low, int high) => Logic(false, Operator(">=", slots[0], slots[low]), Operator("<=", slots[0], slots[high]));
-        var test = isSymmetric ? Logic(true, Within(1, 2), Within(2, 1)) : Within(1, 2);
-        return isCheap ? test : Of(SqlType.Boolean, parts, row => test.Evaluate(System.Array.ConvertAll(parts, part => part.Evaluate(row))));
+        var canEvaluateTwice = subject is ColumnReference || parts[0].IsConstant;
+        if (!isSymmetric && canEvaluateTwice)
+        {
+            return CompileRangeTest(parts[0], low: parts[1], high: parts[2]);
+        }
+
+        var slots = parts.Select(SlotFor).ToArray();
+        var test = CompileRangeTest(slots[0], low: slots[1], high: slots[2]);
+        if (isSymmetric)
+        {
+            test = Logic(decisive: true, test, CompileRangeTest(slots[0], low: slots[2], high: slots[1]));
+        }
+
+        return Of(SqlType.Boolean, parts, row => test.Evaluate(System.Array.ConvertAll(parts, part => part.Evaluate(row))));
     }
+
+    private Compiled CompileRangeTest(Compiled value, Compiled low, Compiled high) =>
+        Logic(decisive: false, Operator(">=", value, low), Operator("<=", value, high));
 
     private Compiled In(Compiled value, Compiled[] items)
     {
-        if (value.Type is not StructType && items.All(item => item.IsConstant)
-            && items.Select(item => TypeOf(value, item)).Distinct().ToList() is [{ } type] && type != PgTypes.Json)
+        if (value.Type is not StructType && items.All(item => item.IsConstant))
         {
-            return Among(Comparable(value, type), Array([.. items.Select(item => Comparable(item, type))]));
+            var comparisonTypes = items.Select(item => TypeOf(value, item)).Distinct().ToList();
+            if (comparisonTypes is [{ } type] && type != PgTypes.Json)
+            {
+                return Among(Comparable(value, type), Array([.. items.Select(item => Comparable(item, type))]));
+            }
         }
 
         var tests = System.Array.ConvertAll(items, item => Test("=", value, item));
         return Of(SqlType.Boolean, [value, .. items], row =>
         {
             var operand = value.Evaluate(row);
-            return Decide(true, tests.Select(test => test(operand, row)));
+            return Decide(decisive: true, tests.Select(test => test(operand, row)));
         });
     }
 
@@ -246,19 +291,38 @@ internal sealed partial class PgCompiler
     private static Compiled Among(Compiled value, Compiled array)
     {
         var guard = new CallGuard(Growth.None);
-        var known = new Lazy<HashSet<SqlKey>?>(() =>
+        var lazySet = new Lazy<HashSet<SqlKey>?>(() =>
         {
             var items = array.Evaluate([]) as IList;
             guard.KeepBytes(3L * Sizes.Entry * (items?.Count ?? 0));
             return items?.Cast<object?>().Select(item => new SqlKey([item])).ToHashSet();
         });
-        var none = new SqlKey([null]);
-        return Of(SqlType.Boolean, [value], row => known.Value is not { } set ? null
-            : set.Count == 0 ? False
-            : value.Evaluate(row) is not { } wanted ? null
-            : set.Contains(new SqlKey([wanted])) ? True
-            : set.Contains(none) ? null
-            : False);
+        var nullKey = new SqlKey([null]);
+        return Of(SqlType.Boolean, [value], row =>
+        {
+            if (lazySet.Value is not { } set)
+            {
+                return null;
+            }
+
+            if (set.Count == 0)
+            {
+                return False;
+            }
+
+            if (value.Evaluate(row) is not { } operand)
+            {
+                return null;
+            }
+
+            if (set.Contains(new SqlKey([operand])))
+            {
+                return True;
+            }
+
+            // A comparison with a null item is unknown, so the result cannot be false.
+            return set.Contains(nullKey) ? null : False;
+        });
     }
 
     private static object? Decide(bool decisive, IEnumerable<object?> values)
@@ -271,35 +335,52 @@ internal sealed partial class PgCompiler
                 return value;
             }
 
-            result = value is null ? null : result;
+            if (value is null)
+            {
+                result = null;
+            }
         }
 
         return result;
     }
 
-    private Compiled Quantified(Quantified any)
+    private Compiled Quantified(Quantified quantified)
     {
-        var value = Compile(any.Value);
-        var array = Compile(any.Array);
-        array = array.IsUntyped ? Cast(array, new ArrayType(PgTypes.Unlimited(Settled(value).Type!))) : array;
-        var item = Slot(
-            PgTypes.ItemOf(array.Type) ?? throw SqlError.Of(SqlError.WrongObjectType,
-                "ANY and ALL take an array or a subquery in their parentheses"), 1);
-        var test = Operator(any.Operator, SlotFor(value, 0), item);
+        var value = Compile(quantified.Value);
+        var array = Compile(quantified.Array);
+        if (array.IsUntyped)
+        {
+            array = Cast(array, new ArrayType(PgTypes.Unlimited(Settled(value).Type!)));
+        }
+
+        var itemType = PgTypes.ItemOf(array.Type)
+            ?? throw SqlError.Of(SqlError.WrongObjectType, "ANY and ALL take an array or a subquery in their parentheses");
+        var item = Slot(itemType, 1);
+        var test = Operator(quantified.Operator, SlotFor(value, 0), item);
         if (test.Type != SqlType.Boolean)
         {
             throw SqlError.Of(SqlError.WrongObjectType, "ANY and ALL need a comparison before them, such as = or <");
         }
 
-        if (array.IsConstant && any.Operator == (any.IsAll ? "<>" : "=") && value.Type is not StructType
-            && TypeOf(value, item) is { } type && type != PgTypes.Bpchar)
+        // "= ANY" means IN, and "<> ALL" means NOT IN.
+        var isMembershipTest = quantified is { Operator: "=", IsAll: false } or { Operator: "<>", IsAll: true };
+        var canUseSet = array.IsConstant && isMembershipTest && value.Type is not StructType;
+        if (canUseSet && TypeOf(value, item) is { } type && type != PgTypes.Bpchar)
         {
-            var among = Among(Cast(value, type), Cast(array, new ArrayType(type)));
-            return any.IsAll ? Not(among) : among;
+            var isMember = Among(Cast(value, type), Cast(array, new ArrayType(type)));
+            return quantified.IsAll ? Not(isMember) : isMember;
         }
 
-        return Of(SqlType.Boolean, [value, array], row => array.Evaluate(row) is IList items && value.Evaluate(row) is var known
-            ? Decide(!any.IsAll, items.Cast<object?>().Select(entry => test.Evaluate([known, entry])))
-            : null);
+        return Of(SqlType.Boolean, [value, array], row =>
+        {
+            if (array.Evaluate(row) is not IList items)
+            {
+                return null;
+            }
+
+            var operand = value.Evaluate(row);
+            var results = items.Cast<object?>().Select(entry => test.Evaluate([operand, entry]));
+            return Decide(decisive: !quantified.IsAll, results);
+        });
     }
 }

@@ -7,7 +7,7 @@ using Milena.Sql.Postgres.Parsing;
 
 namespace Milena.Sql.Postgres.Analysis;
 
-/// <summary>Compiles expressions with PostgreSQL's meanings. This part has values, names and types.</summary>
+/// <summary>Compiles expressions with PostgreSQL's semantics. This part handles values, names and types.</summary>
 /// <remarks>
 /// Several threads may evaluate a compiled expression at once. It throws only <see cref="SqlException"/>, and never hides an error as null.
 /// </remarks>
@@ -71,16 +71,19 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     public Compiled Cast(Compiled value, SqlType type)
     {
         value = value.Typed?.Invoke(PgTypes.Unlimited(type)) ?? value;
-        var cast = value.Type is null ? PgCasts.Same : PgCasts.Find(value.Type, type, context)
-            ?? throw (PgTypes.IsAbsent(type)
-                ? PgText.Absent(type)
-                : SqlError.Of(SqlError.CannotCoerce, $"cannot cast type {PgTypes.Display(value.Type)} to {PgTypes.Display(type)}"));
-        var growth = (PgTypes.ItemOf(type) ?? type) == PgTypes.Interval ? Growth.Parsing : Growth.Usual;
-        return cast == PgCasts.Same ? value with { Type = type } : Strict(type, value, CallGuard.Around(value.Type, cast, growth));
+        var cast = value.Type is null ? PgCasts.Same : GetCastFunction(value.Type, type);
+        if (cast == PgCasts.Same)
+        {
+            return value with { Type = type };
+        }
+
+        var scalarType = PgTypes.ItemOf(type) ?? type;
+        var growth = scalarType == PgTypes.Interval ? Growth.Parsing : Growth.Usual;
+        return Strict(type, value, CallGuard.Around(value.Type, cast, growth));
     }
 
     /// <summary>Casts as storing in a column does.</summary>
-    /// <exception cref="SqlException">The cast has to be written out.</exception>
+    /// <exception cref="SqlException">The conversion needs an explicit cast.</exception>
     public Compiled Assign(Compiled value, SqlType type)
     {
         if (!value.IsUntyped && value.Type is not null && !PgCasts.IsAssignable(value.Type, type))
@@ -96,13 +99,36 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     /// <param name="place">What needs the type, for the error.</param>
     public (SqlType Type, Compiled[] Values) Unify(IReadOnlyList<Compiled> values, string place)
     {
-        var type = values.Where(value => !value.IsUntyped).Select(value => value.Type).OfType<SqlType>().DefaultIfEmpty(SqlType.String).Aggregate(
-            (left, right) => PgCasts.Common(left, right) ?? throw SqlError.Of(
-                SqlError.DatatypeMismatch,
-                $"{place} needs one type, and has {PgTypes.Display(left)} and {PgTypes.Display(right)}; cast one of them"));
-        // A literal keeps its digits. NULL has none to keep.
-        type = values.Any(value => value is { IsUntyped: true, Type: not null }) ? PgTypes.Unlimited(type) : type;
+        var knownTypes = values.Where(value => !value.IsUntyped).Select(value => value.Type).OfType<SqlType>();
+        var type = knownTypes.DefaultIfEmpty(SqlType.String).Aggregate(GetCommonType);
+
+        // Drop the type's limits so that an untyped literal, other than NULL, keeps all its digits.
+        if (values.Any(value => value is { IsUntyped: true, Type: not null }))
+        {
+            type = PgTypes.Unlimited(type);
+        }
+
         return (type, [.. values.Select(value => Cast(value, type))]);
+
+        SqlType GetCommonType(SqlType left, SqlType right) => PgCasts.Common(left, right)
+            ?? throw SqlError.Of(
+                SqlError.DatatypeMismatch,
+                $"{place} needs one type, and has {PgTypes.Display(left)} and {PgTypes.Display(right)}; cast one of them");
+    }
+
+    private Func<object, object?> GetCastFunction(SqlType from, SqlType to)
+    {
+        if (PgCasts.Find(from, to, context) is { } cast)
+        {
+            return cast;
+        }
+
+        if (PgTypes.IsAbsent(to))
+        {
+            throw PgText.Absent(to);
+        }
+
+        throw SqlError.Of(SqlError.CannotCoerce, $"cannot cast type {PgTypes.Display(from)} to {PgTypes.Display(to)}");
     }
 
     private static object Box(bool flag) => flag ? True : False;
@@ -131,7 +157,7 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         {
             try
             {
-                return evaluate(row) is { } one ? map(one) : null;
+                return evaluate(row) is { } operand ? map(operand) : null;
             }
             catch (Exception e) when (PgErrors.IsValueError(e))
             {
@@ -161,17 +187,25 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
     private Compiled Literal(object? value) => value switch
     {
         null => Constant(null, null) with { Typed = type => Constant(type, null) },
-        // Columns of the types that Milena lacks are always null. A comparison with one never needs its literal, which could not be read.
-        string text => Constant(SqlType.String, text) with
-        {
-            Typed = type => PgTypes.IsAbsent(type) ? new Compiled(type, _ => Read(text, type)) : Constant(type, Read(text, type)),
-        },
+        string text => Constant(SqlType.String, text) with { Typed = type => CompileTypedLiteral(text, type) },
         bool => Constant(SqlType.Boolean, value),
         int => Constant(SqlType.Integer, value),
         long => Constant(SqlType.Bigint, value),
         double => Constant(SqlType.Double, value),
         _ => Constant(PgTypes.Numeric, value),
     };
+
+    private Compiled CompileTypedLiteral(string text, SqlType type)
+    {
+        // A literal of an unsupported type cannot be parsed, so defer that error. Columns of such types are always
+        // null, and a comparison with one never evaluates the literal.
+        if (PgTypes.IsAbsent(type))
+        {
+            return new Compiled(type, _ => Read(text, type));
+        }
+
+        return Constant(type, Read(text, type));
+    }
 
     private object Read(string text, SqlType type)
     {
@@ -187,24 +221,36 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
 
     private Compiled Parameter(int number)
     {
-        var known = context.Parameters.TypeOf(number);
+        var knownType = context.Parameters.TypeOf(number);
         var value = context.Parameters.ValueOf(number);
-        return known is not null ? Constant(known, value)
-            : Constant(SqlType.String, value) with
-            {
-                Typed = type => Cast(Constant(context.Parameters.Infer(number, PgTypes.Unlimited(type)), value), type),
-            };
+        if (knownType is not null)
+        {
+            return Constant(knownType, value);
+        }
+
+        return Constant(SqlType.String, value) with
+        {
+            Typed = type => Cast(Constant(context.Parameters.Infer(number, PgTypes.Unlimited(type)), value), type),
+        };
     }
 
     private Compiled Column(ColumnReference reference)
     {
         var found = Enumerable.Range(0, scope.Columns.Count).Where(at => scope.Columns[at].IsNamedBy(reference)).ToList();
-        return found is [var index] ? new Compiled(scope.Columns[index].Type, row => row[index])
-            : scope.Columns.Count == 0 ? throw WithQuoteAdvice(reference)
-            : throw Unresolved(scope, reference);
+        if (found is [var index])
+        {
+            return new Compiled(scope.Columns[index].Type, row => row[index]);
+        }
+
+        if (scope.Columns.Count == 0)
+        {
+            throw WithQuoteAdvice(reference);
+        }
+
+        throw Unresolved(scope, reference);
     }
 
-    /// <summary>Compiles an expression in a place where a string would fit.</summary>
+    /// <summary>Compiles an expression where an unknown column may be a string in the wrong kind of quotes.</summary>
     private Compiled Operand(Expression expression)
     {
         if (expression is ColumnReference reference && !scope.Columns.Any(column => column.IsNamedBy(reference)))
@@ -215,55 +261,98 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         return Compile(expression);
     }
 
-    /// <summary>Other dialects write strings in double quotes. The syntax tree does not keep them, so the statement's text tells.</summary>
+    /// <summary>Other dialects write strings in double quotes. The syntax tree drops quotes, so this searches the statement's text.</summary>
     private SqlException WithQuoteAdvice(ColumnReference reference)
     {
         var error = Unresolved(scope, reference);
         var name = reference.Name;
         var isQuoted = name.Any(char.IsUpper)
             || context.Session.Query.Contains($"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"", StringComparison.Ordinal);
-        return isQuoted && reference.Source is null && !scope.Columns.Any(column => column.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
-            ? SqlError.Of(
-                SqlError.UndefinedColumn,
-                $"{error.Message}; double quotes are for names, and a string needs single quotes: "
-                    + $"'{name.Replace("'", "''", StringComparison.Ordinal)}'")
-            : error;
+        var mayBeString = isQuoted
+            && reference.Source is null
+            && !scope.Columns.Any(column => column.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
+        if (!mayBeString)
+        {
+            return error;
+        }
+
+        return SqlError.Of(
+            SqlError.UndefinedColumn,
+            $"{error.Message}; double quotes are for names, and a string needs single quotes: "
+                + $"'{name.Replace("'", "''", StringComparison.Ordinal)}'");
     }
 
     /// <summary>The error for a name that stands for no column, or for several.</summary>
     public static SqlException Unresolved(Scope scope, ColumnReference reference)
     {
         var columns = scope.Columns.Where(column => reference.Source is null || column.Source == reference.Source).ToList();
+        if (columns.Exists(column => column.Name == reference.Name))
+        {
+            return SqlError.Of(SqlError.AmbiguousColumn, $"column reference \"{reference}\" is ambiguous");
+        }
+
+        if (reference.Source is not null && columns.Count == 0)
+        {
+            return SqlError.Of(SqlError.UndefinedTable, $"\"{reference.Source}\" is not a table or alias of this query; add it to FROM");
+        }
+
         var similar = columns.Find(column => column.Name.Equals(reference.Name, StringComparison.OrdinalIgnoreCase));
-        return columns.Exists(column => column.Name == reference.Name)
-                ? SqlError.Of(SqlError.AmbiguousColumn, $"column reference \"{reference}\" is ambiguous")
-            : reference.Source is not null && columns.Count == 0
-                ? SqlError.Of(SqlError.UndefinedTable, $"\"{reference.Source}\" is not a table or alias of this query; add it to FROM")
-            : SqlError.Of(
-                SqlError.UndefinedColumn,
-                $"column {(reference.Source is null ? $"\"{reference}\"" : reference)} does not exist"
-                    + (similar is null ? "" : $"; perhaps you meant {PgNames.Quoted(similar.Name)}"));
+        var name = reference.Source is null ? $"\"{reference}\"" : reference.ToString();
+        var hint = similar is null ? "" : $"; perhaps you meant {PgNames.Quoted(similar.Name)}";
+        return SqlError.Of(SqlError.UndefinedColumn, $"column {name} does not exist{hint}");
     }
 
     private Compiled Cast(Cast cast)
     {
-        // The items of a constructor take the type of the cast, so that an empty array has one.
-        var value = cast is { Value: ArrayOf items, Type: ArrayType array } && !items.Items.Any(item => item is ArrayOf)
-            ? Array([.. items.Items.Select(item => Cast(Compile(item), array.Item))], array.Item)
-            : Cast(Compile(cast.Value), cast.Type);
+        Compiled value;
+        if (cast is { Value: ArrayOf items, Type: ArrayType array } && !items.Items.Any(item => item is ArrayOf))
+        {
+            // The items of a constructor take the type of the cast, so that an empty array has one.
+            value = Array([.. items.Items.Select(item => Cast(Compile(item), array.Item))], array.Item);
+        }
+        else
+        {
+            value = Cast(Compile(cast.Value), cast.Type);
+        }
+
         if (cast.Modifier is not { } size)
         {
             return value;
         }
 
         var type = PgTypes.ItemOf(cast.Type) ?? cast.Type;
-        Func<object, object?> limit = type == PgTypes.Varchar ? text => CodePoints.Part((string)text, 0, size)
-            : type == PgTypes.Bpchar ? text => Padded((string)text, size)
-            : type == PgTypes.Interval ? span => (Interval)span with { Micros = PgTimes.Round(((Interval)span).Micros, size) }
-            : type == SqlType.Time ? time => PgTimes.Time(PgTimes.Round(PgTimes.MicrosOf(time), size))
-            : time => PgTimes.Timestamp(PgTimes.Round(PgTimes.MicrosOf(time), size));
-        object LimitAll(object items) => ((IList)items).Cast<object?>().Select(item => item is null ? null : limit(item)).ToList();
-        return Strict(cast.Type, value, CallGuard.Around(cast.Type, type == cast.Type ? limit : LimitAll, Growth.Copy));
+        var limitScalar = CreateTypeModifier(type, size);
+        var limit = type == cast.Type ? limitScalar : LimitItems;
+        return Strict(cast.Type, value, CallGuard.Around(cast.Type, limit, Growth.Copy));
+
+        object LimitItems(object list) =>
+            ((IList)list).Cast<object?>().Select(item => item is null ? null : limitScalar(item)).ToList();
+    }
+
+    /// <summary>Enforces a length or a precision, as in <c>varchar(10)</c> or <c>timestamp(3)</c>.</summary>
+    private static Func<object, object?> CreateTypeModifier(SqlType type, int size)
+    {
+        if (type == PgTypes.Varchar)
+        {
+            return text => CodePoints.Part((string)text, 0, size);
+        }
+
+        if (type == PgTypes.Bpchar)
+        {
+            return text => Padded((string)text, size);
+        }
+
+        if (type == PgTypes.Interval)
+        {
+            return span => (Interval)span with { Micros = PgTimes.Round(((Interval)span).Micros, size) };
+        }
+
+        if (type == SqlType.Time)
+        {
+            return time => PgTimes.Time(PgTimes.Round(PgTimes.MicrosOf(time), size));
+        }
+
+        return time => PgTimes.Timestamp(PgTimes.Round(PgTimes.MicrosOf(time), size));
     }
 
     private static string Padded(string text, int length)
@@ -281,13 +370,17 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         return Of(type, [.. whens, .. results, subject ?? whens[0]], row =>
         {
             var value = subject?.Evaluate(row);
-            var index = 0;
-            while (index < whens.Length && (tests is null ? whens[index].Evaluate(row) : tests[index](value, row)) is not true)
+            for (var i = 0; i < whens.Length; i++)
             {
-                index++;
+                var isMatch = tests is null ? whens[i].Evaluate(row) : tests[i](value, row);
+                if (isMatch is true)
+                {
+                    return results[i].Evaluate(row);
+                }
             }
 
-            return results[index].Evaluate(row);
+            var elseResult = results[whens.Length];
+            return elseResult.Evaluate(row);
         });
     }
 
@@ -296,9 +389,12 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
 
     private Compiled Array(Compiled[] items)
     {
-        var (type, values) = items.Length > 0
-            ? Unify(items, "ARRAY")
-            : throw SqlError.Of(SqlError.IndeterminateDatatype, "an empty array has no type; cast it, as in ARRAY[]::integer[]");
+        if (items.Length == 0)
+        {
+            throw SqlError.Of(SqlError.IndeterminateDatatype, "an empty array has no type; cast it, as in ARRAY[]::integer[]");
+        }
+
+        var (type, values) = Unify(items, "ARRAY");
         return Array(values, type);
     }
 
@@ -339,8 +435,8 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         var index = Compile(subscript.Index);
         if (value.Type is MapType map)
         {
-            return Strict(map.Value, value, Assign(index, map.Key), (all, key) =>
-                ((IDictionary<object, object?>)all).TryGetValue(key, out var one) ? one : null);
+            return Strict(map.Value, value, Assign(index, map.Key), (entries, key) =>
+                ((IDictionary<object, object?>)entries).TryGetValue(key, out var entry) ? entry : null);
         }
 
         if (value.Type is StructType || value.Type == PgTypes.Jsonb)
@@ -356,9 +452,13 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         }
 
         var first = PgTypes.FirstIndexOf(value.Type);
-        return Strict(
-            ItemOf(value), value, Assign(index, SqlType.Integer),
-            (all, at) => (int)at >= first && (int)at - first < ((IList)all).Count ? ((IList)all)[(int)at - first] : null);
+        return Strict(ItemOf(value), value, Assign(index, SqlType.Integer), (array, at) =>
+        {
+            var items = (IList)array;
+            var position = (int)at;
+            var isInBounds = position >= first && position - first < items.Count;
+            return isInBounds ? items[position - first] : null;
+        });
     }
 
     private Compiled Slice(Slice slice)
@@ -368,14 +468,17 @@ internal sealed partial class PgCompiler(Scope scope, PgContext context, Functio
         var to = Assign(Compile(slice.To ?? new Literal(int.MaxValue)), SqlType.Integer);
         var first = PgTypes.FirstIndexOf(value.Type);
         var guard = new CallGuard(Growth.Copy);
-        return Of(
-            new ArrayType(ItemOf(value)),
-            [value, from, to],
-            row => value.Evaluate(row) is IList items && from.Evaluate(row) is int low && to.Evaluate(row) is int high
-                ? guard.Call(items, (low, high), Part)
-                : null);
+        return Of(new ArrayType(ItemOf(value)), [value, from, to], row =>
+        {
+            if (value.Evaluate(row) is IList items && from.Evaluate(row) is int low && to.Evaluate(row) is int high)
+            {
+                return guard.Call(items, (low, high), CopyRange);
+            }
 
-        object Part(IList items, (int Low, int High) range) =>
+            return null;
+        });
+
+        object CopyRange(IList items, (int Low, int High) range) =>
             items.Cast<object?>().Where((_, at) => at + first >= range.Low && at + first <= range.High).ToList();
     }
 

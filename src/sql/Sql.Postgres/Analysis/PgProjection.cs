@@ -14,18 +14,20 @@ internal static class PgProjection
     /// <param name="all">The columns that a star stands for.</param>
     public static List<ResultItem> Of(IReadOnlyList<SelectItem> items, Scope scope, IReadOnlyList<ScopeColumn> all, FunctionCatalog functions)
     {
-        var results = items.SelectMany(item => item switch
-        {
-            { IsAll: false } => [new ResultItem(item.Alias ?? PgNames.Of(item.Value!), item.Value!)],
-            { Value: { } row } => FieldsOf(row, functions.CreateCompiler(scope).Compile(row).Type),
-            _ => ColumnsOf(item.Of, scope, all),
-        }).Take(MaxColumns + 1).ToList();
+        var results = items.SelectMany(ExpandItem).Take(MaxColumns + 1).ToList();
         if (results.Count > MaxColumns)
         {
             throw SqlError.Of(SqlError.ProgramLimitExceeded, $"a select list may have {MaxColumns} columns");
         }
 
         return results;
+
+        IEnumerable<ResultItem> ExpandItem(SelectItem item) => item switch
+        {
+            { IsAll: false } => [new ResultItem(item.Alias ?? PgNames.Of(item.Value!), item.Value!)],
+            { Value: { } row } => FieldsOf(row, functions.CreateCompiler(scope).Compile(row).Type),
+            _ => ColumnsOf(item.Of, scope, all),
+        };
     }
 
     private static IEnumerable<ResultItem> FieldsOf(Expression row, SqlType? type)
@@ -41,11 +43,25 @@ internal static class PgProjection
     /// <summary>A qualified star, such as <c>t.*</c>, also includes the source's columns that USING has merged.</summary>
     private static List<ResultItem> ColumnsOf(string? source, Scope scope, IReadOnlyList<ScopeColumn> all)
     {
-        var results = (source is null ? all : scope.Columns.Where(column => column.Source == source && column.Label is not null))
+        IEnumerable<ScopeColumn> columns = all;
+        if (source is not null)
+        {
+            columns = scope.Columns.Where(column => column.Source == source && column.Label is not null);
+        }
+
+        var results = columns
             .Select(column => new ResultItem(column.Label ?? column.Name, new ColumnReference(column.Source, column.Name)))
             .ToList();
-        return results.Count > 0 ? results
-            : source is null ? throw SqlError.Of(SqlError.SyntaxError, "* stands for the columns of FROM, and this query has no FROM")
-            : throw SqlError.Of(SqlError.UndefinedTable, $"\"{source}\" is not a table or alias of this query; add it to FROM");
+        if (results.Count > 0)
+        {
+            return results;
+        }
+
+        if (source is null)
+        {
+            throw SqlError.Of(SqlError.SyntaxError, "* stands for the columns of FROM, and this query has no FROM");
+        }
+
+        throw SqlError.Of(SqlError.UndefinedTable, $"\"{source}\" is not a table or alias of this query; add it to FROM");
     }
 }

@@ -8,7 +8,7 @@ internal static class AbsentFunctions
 {
     private const string Unsupported = "unsupported ";
 
-    public static void AddTo(PgFunctions all)
+    public static void AddTo(PgFunctions functions)
     {
         var section = "";
         foreach (var entry in DefinitionFile.Entries("AbsentFunctions.txt"))
@@ -19,7 +19,8 @@ internal static class AbsentFunctions
             }
             else
             {
-                all.Define(entry, BodyOf(section, entry[..entry.IndexOf('(', StringComparison.Ordinal)]));
+                var name = entry[..entry.IndexOf('(', StringComparison.Ordinal)];
+                functions.Define(entry, BodyOf(section, name));
             }
         }
     }

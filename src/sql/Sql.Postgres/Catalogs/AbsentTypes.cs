@@ -6,6 +6,7 @@ internal static class AbsentTypes
 {
     public static IReadOnlyList<PgTypeEntry> All { get; } =
     [
+        // OID, name, length in bytes (negative if variable), category, OID of the array type, display name
         new(27, "tid", 6, 'U', 1010, "tid"),
         new(29, "cid", 4, 'U', 1012, "cid"),
         new(32, "pg_ddl_command", 8, 'P', 0, "pg_ddl_command"),

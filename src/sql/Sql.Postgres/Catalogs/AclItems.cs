@@ -20,47 +20,61 @@ internal static partial class AclItems
         define("acldefault(char, oid) aclitem[]", (catalog, a) => Default(catalog, (string)a[0]!, (long)a[1]!));
         define("makeaclitem(oid, oid, text, bool) aclitem", (catalog, a) =>
         {
-            var wanted = ((string)a[2]!).Split(',').Select(Checked).ToList();
-            var letters = Letters.Where((_, index) => wanted.Contains(Privileges[index])).Select(letter => $"{letter}{((bool)a[3]! ? "*" : "")}");
-            return Of(catalog, (long)a[0]!, string.Concat(letters), (long)a[1]!);
+            var granted = ((string)a[2]!).Split(',').Select(Checked).ToList();
+            var grantOption = (bool)a[3]! ? "*" : "";
+            var letters = Letters
+                .Where((_, index) => granted.Contains(Privileges[index]))
+                .Select(letter => $"{letter}{grantOption}");
+            return Of(catalog, grantee: (long)a[0]!, string.Concat(letters), grantor: (long)a[1]!);
         });
         define("aclexplode(aclitem[]) setof grantor:oid grantee:oid privilege_type:text is_grantable:bool", (catalog, a) =>
             ((List<object?>)a[0]!).OfType<string>().SelectMany(item => Explode(catalog, item)).ToList());
     }
 
-    /// <param name="grantee">0 for everybody.</param>
-    public static string Of(PgCatalog catalog, long grantee, string letters, long grantor) =>
-        $"{(grantee == 0 ? "" : catalog.NameOf(PgTypes.RegRole, grantee))}={letters}/{catalog.NameOf(PgTypes.RegRole, grantor)}";
+    /// <param name="grantee">0 for PUBLIC.</param>
+    public static string Of(PgCatalog catalog, long grantee, string letters, long grantor)
+    {
+        var granteeName = grantee == 0 ? "" : catalog.NameOf(PgTypes.RegRole, grantee);
+        return $"{granteeName}={letters}/{catalog.NameOf(PgTypes.RegRole, grantor)}";
+    }
 
     /// <summary>The name of a privilege as <see cref="Privileges"/> has it.</summary>
     /// <exception cref="SqlException">There is no such privilege.</exception>
     public static string Checked(string privilege)
     {
         var name = privilege.Trim().ToUpperInvariant();
-        return name == "TEMP" ? "TEMPORARY"
-            : Privileges.Contains(name) ? name
-            : throw SqlError.Of(SqlError.InvalidParameterValue, $"no privilege has the name \"{name}\"");
+        if (name == "TEMP")
+        {
+            return "TEMPORARY";
+        }
+
+        if (!Privileges.Contains(name))
+        {
+            throw SqlError.Of(SqlError.InvalidParameterValue, $"no privilege has the name \"{name}\"");
+        }
+
+        return name;
     }
 
-    /// <summary>What a null list of rights stands for, for each kind of object.</summary>
+    /// <summary>The privileges that apply to an object whose ACL is null.</summary>
     private static List<object?> Default(PgCatalog catalog, string kind, long owner)
     {
-        var (ofEverybody, ofOwner) = kind switch
+        var (publicPrivileges, ownerPrivileges) = kind switch
         {
-            "c" => ("", ""),
-            "r" => ("", "arwdDxt"),
-            "s" => ("", "rwU"),
-            "d" => ("Tc", "CTc"),
-            "f" => ("X", "X"),
-            "l" or "T" => ("U", "U"),
-            "L" => ("", "rw"),
-            "n" => ("", "UC"),
-            "p" => ("", "sA"),
-            "t" => ("", "C"),
-            "F" or "S" => ("", "U"),
+            "c" => ("", ""), // column
+            "r" => ("", "arwdDxt"), // relation
+            "s" => ("", "rwU"), // sequence
+            "d" => ("Tc", "CTc"), // database
+            "f" => ("X", "X"), // function
+            "l" or "T" => ("U", "U"), // language, type
+            "L" => ("", "rw"), // large object
+            "n" => ("", "UC"), // schema
+            "p" => ("", "sA"), // parameter
+            "t" => ("", "C"), // tablespace
+            "F" or "S" => ("", "U"), // foreign data wrapper, foreign server
             _ => throw SqlError.Of(SqlError.InvalidParameterValue, $"no kind of object has the letter \"{kind}\""),
         };
-        (long Role, string Letters)[] rights = [(0, ofEverybody), (owner, ofOwner)];
+        (long Role, string Letters)[] rights = [(0, publicPrivileges), (owner, ownerPrivileges)];
         return [.. rights.Where(right => right.Letters.Length > 0).Select(right => Of(catalog, right.Role, right.Letters, owner))];
     }
 
@@ -75,8 +89,13 @@ internal static partial class AclItems
         var grantee = parts["grantee"].Length == 0 ? 0 : catalog.OidOf(PgTypes.RegRole, parts["grantee"].Value);
         var grantor = catalog.OidOf(PgTypes.RegRole, parts["grantor"].Value);
         var letters = parts["letters"].Value;
-        return Letters.Zip(Privileges).Where(right => letters.Contains(right.First, StringComparison.Ordinal)).Select(
-            object? (right) => new object?[] { grantor, grantee, right.Second, letters.Contains($"{right.First}*", StringComparison.Ordinal) });
+        return Letters.Zip(Privileges, (letter, name) => (Letter: letter, Name: name))
+            .Where(privilege => letters.Contains(privilege.Letter, StringComparison.Ordinal))
+            .Select(object? (privilege) =>
+            {
+                var isGrantable = letters.Contains($"{privilege.Letter}*", StringComparison.Ordinal);
+                return new object?[] { grantor, grantee, privilege.Name, isGrantable };
+            });
     }
 
     [GeneratedRegex($"""^(?<grantee>"(?:[^"]|"")*"|[^="]*)=(?<letters>[{Letters}*]*)/(?<grantor>.+)$""")]

@@ -50,17 +50,37 @@ internal sealed record CatalogRelation(long Oid, string Schema, string Name)
         $"CREATE UNIQUE INDEX {PgNames.Quoted(KeyName)} ON {Schema}.{PgNames.Quoted(Name)} USING btree ({KeyList})";
 
     /// <summary>The query of a materialized view; the statement that created a stream; for other views, what they show.</summary>
-    public string? Definition => IsTable ? null
-        : Source?.View?.Text ?? Source?.Text ?? (Topic is null ? "-- Built in." : $"-- The records of the topic {Topic}.");
+    public string? Definition
+    {
+        get
+        {
+            if (IsTable)
+            {
+                return null;
+            }
+
+            var statement = Source?.View?.Text ?? Source?.Text;
+            if (statement is not null)
+            {
+                return statement;
+            }
+
+            return Topic is null ? "-- Built in." : $"-- The records of the topic {Topic}.";
+        }
+    }
 
     /// <param name="isAlwaysTable">Whether streams and materialized views are shown as tables without a key.</param>
     public static CatalogRelation Of(long oid, string name, Source source, bool isAlwaysTable = false)
     {
         // As in PostgreSQL, a materialized view has no primary key: its groups may be null.
         var hasKey = source is { IsTable: true, View: null };
-        var kind = source.View is not null ? "Materialized view" : source.IsTable ? "Table" : "Stream";
-        static CatalogColumn Shown(Column column, string? comment) => new(PgNames.Shown(column.Name), column.Type) { Comment = comment };
-        List<CatalogColumn> keys = [.. source.Keys.Select(column => Shown(column, "From the key of the record"))];
+        var kind = source switch
+        {
+            { View: not null } => "Materialized view",
+            { IsTable: true } => "Table",
+            _ => "Stream",
+        };
+        List<CatalogColumn> keys = [.. source.Keys.Select(column => ToCatalogColumn(column, "From the key of the record"))];
         if (source.Window is not null)
         {
             keys.Add(new CatalogColumn("windowstart", PgTypes.TimestampTz) { Comment = "The start of the window" });
@@ -78,10 +98,15 @@ internal sealed record CatalogRelation(long Oid, string Schema, string Name)
             Columns =
             [
                 .. keys.Select(key => key with { IsRequired = hasKey }),
-                .. source.Values.Select(column => Shown(column, null)),
-                .. source.Headers.Select(header =>
-                    Shown(header.Column, header.Header is null ? "The headers of the record" : $"From the header {header.Header}")),
+                .. source.Values.Select(column => ToCatalogColumn(column, comment: null)),
+                .. source.Headers.Select(header => ToCatalogColumn(header.Column, DescribeHeader(header.Header))),
             ],
         };
     }
+
+    private static CatalogColumn ToCatalogColumn(Column column, string? comment) =>
+        new(PgNames.Shown(column.Name), column.Type) { Comment = comment };
+
+    private static string DescribeHeader(string? header) =>
+        header is null ? "The headers of the record" : $"From the header {header}";
 }

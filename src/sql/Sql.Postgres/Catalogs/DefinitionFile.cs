@@ -12,7 +12,13 @@ internal static class DefinitionFile
             .Where(entry => entry[0] != '#');
     }
 
-    public static SqlType TypeOf(string name) =>
-        name.EndsWith("[]", StringComparison.Ordinal) ? new ArrayType(TypeOf(name[..^2]))
-        : PgTypes.Find(name) ?? throw new InvalidOperationException($"There is no type {name}.");
+    public static SqlType TypeOf(string name)
+    {
+        if (name.EndsWith("[]", StringComparison.Ordinal))
+        {
+            return new ArrayType(TypeOf(name[..^2]));
+        }
+
+        return PgTypes.Find(name) ?? throw new InvalidOperationException($"There is no type {name}.");
+    }
 }
