@@ -116,7 +116,10 @@ internal static class CatalogFunctions
         define("pg_stat_get_backend_idset() setof int4", (_, _) => new object?[] { Backend });
         foreach (var (function, column) in new[]
         {
-            ("pid(int4) int4", "pid"), ("dbid(int4) oid", "datid"), ("userid(int4) oid", "usesysid"), ("activity(int4) text", "query"),
+            ("pid(int4) int4", "pid"),
+            ("dbid(int4) oid", "datid"),
+            ("userid(int4) oid", "usesysid"),
+            ("activity(int4) text", "query"),
             ("xact_start(int4) timestamptz", "xact_start"),
         })
         {
@@ -137,8 +140,11 @@ internal static class CatalogFunctions
     {
         foreach (var (signature, name) in new[]
         {
-            ("pg_show_all_settings()", "pg_settings"), ("pg_cursor()", "pg_cursors"), ("pg_prepared_statement()", "pg_prepared_statements"),
-            ("pg_timezone_names()", "pg_timezone_names"), ("pg_timezone_abbrevs()", "pg_timezone_abbrevs"),
+            ("pg_show_all_settings()", "pg_settings"),
+            ("pg_cursor()", "pg_cursors"),
+            ("pg_prepared_statement()", "pg_prepared_statements"),
+            ("pg_timezone_names()", "pg_timezone_names"),
+            ("pg_timezone_abbrevs()", "pg_timezone_abbrevs"),
             ("pg_stat_get_activity(int4)", "pg_stat_activity"),
         })
         {

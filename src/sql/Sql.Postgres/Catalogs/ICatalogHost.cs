@@ -13,10 +13,10 @@ internal interface ICatalogHost
 
     bool MayWrite(string topic);
 
-    /// <summary>The topics that the user may know of.</summary>
+    /// <summary>The topics that are visible to the user.</summary>
     Task<IReadOnlyList<string>> ListTopicsAsync();
 
-    /// <summary>Brings the guesses for these topics up to date. For a topic that the user may not read, the guess is empty.</summary>
-    /// <returns>Only the topics that exist, and that the user may know of.</returns>
+    /// <summary>Updates the inferred columns of these topics. A topic that the user may not read has none.</summary>
+    /// <returns>Only the topics that exist and are visible to the user.</returns>
     Task<IReadOnlyDictionary<string, TopicGuess>> GuessAsync(IReadOnlyCollection<string> topics);
 }

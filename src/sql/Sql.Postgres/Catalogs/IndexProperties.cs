@@ -7,23 +7,49 @@ internal static class IndexProperties
     public static void AddTo(Action<string, Func<PgCatalog, object?[], object?>> define)
     {
         define("pg_indexam_has_property(oid, text) bool", (_, a) =>
-            a[0] is RelationRows.Btree ? Has(a[1], ["can_order", "can_unique", "can_multi_col"], ["can_exclude", "can_include"]) : null);
+        {
+            if (a[0] is not RelationRows.Btree)
+            {
+                return null;
+            }
+
+            return Has(a[1], present: ["can_order", "can_unique", "can_multi_col"], absent: ["can_exclude", "can_include"]);
+        });
         define("pg_index_has_property(regclass, text) bool", (catalog, a) =>
-            catalog.FindByIndex((long)a[0]!) is null ? null : Has(a[1], ["index_scan"], ["clusterable", "bitmap_scan", "backward_scan"]));
+        {
+            if (catalog.FindByIndex((long)a[0]!) is null)
+            {
+                return null;
+            }
+
+            return Has(a[1], present: ["index_scan"], absent: ["clusterable", "bitmap_scan", "backward_scan"]);
+        });
         define("pg_index_column_has_property(regclass, int4, text) bool", (catalog, a) =>
-            a[1] is int column and > 0 && column <= catalog.FindByIndex((long)a[0]!)?.KeyCount
-                ? Has(
-                    a[2],
-                    ["asc", "nulls_last", "orderable", "returnable", "search_array"],
-                    ["desc", "nulls_first", "distance_orderable", "search_nulls"])
-                : null);
+        {
+            var column = (int)a[1]!;
+            if (column <= 0 || catalog.FindByIndex((long)a[0]!) is not { } table || column > table.KeyCount)
+            {
+                return null;
+            }
+
+            return Has(
+                a[2],
+                present: ["asc", "nulls_last", "orderable", "returnable", "search_array"],
+                absent: ["desc", "nulls_first", "distance_orderable", "search_nulls"]);
+        });
         define("pg_get_replica_identity_index(regclass) regclass", (catalog, a) =>
             catalog.Find((long)a[0]!) is { KeyCount: > 0 } table ? table.IndexOid : null);
     }
 
     /// <returns>Null for a property that is in neither list.</returns>
-    private static bool? Has(object? property, string[] present, string[] absent) =>
-        present.Contains((string)property!, StringComparer.OrdinalIgnoreCase) ? true
-        : absent.Contains((string)property!, StringComparer.OrdinalIgnoreCase) ? false
-        : null;
+    private static bool? Has(object? property, string[] present, string[] absent)
+    {
+        var name = (string)property!;
+        if (present.Contains(name, StringComparer.OrdinalIgnoreCase))
+        {
+            return true;
+        }
+
+        return absent.Contains(name, StringComparer.OrdinalIgnoreCase) ? false : null;
+    }
 }

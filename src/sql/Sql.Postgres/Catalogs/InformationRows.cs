@@ -14,62 +14,105 @@ internal static class InformationRows
     public static IEnumerable<Cells> CharacterSets(PgCatalog catalog) =>
     [
         [
-            ("character_set_name", "UTF8"), ("character_repertoire", "UCS"), ("form_of_use", "UTF8"),
-            ("default_collate_catalog", catalog.Session.Database), ("default_collate_schema", PgSchemas.Catalog), ("default_collate_name", "C"),
+            ("character_set_name", "UTF8"),
+            ("character_repertoire", "UCS"),
+            ("form_of_use", "UTF8"),
+            ("default_collate_catalog", catalog.Session.Database),
+            ("default_collate_schema", PgSchemas.Catalog),
+            ("default_collate_name", "C"),
         ],
     ];
 
     public static IEnumerable<Cells> Tables(PgCatalog catalog, IEnumerable<CatalogRelation> relations) =>
         Standard(relations).Select(Cells (relation) =>
         [
-            .. NameOf(catalog, relation), ("table_type", relation.IsTable ? "BASE TABLE" : "VIEW"), ("is_insertable_into", TakesRows(relation)),
+            .. NameOf(catalog, relation),
+            ("table_type", relation.IsTable ? "BASE TABLE" : "VIEW"),
+            ("is_insertable_into", ToYesOrNo(relation.TakesInserts)),
             ("is_typed", "NO"),
         ]);
 
     public static IEnumerable<Cells> Views(PgCatalog catalog, IEnumerable<CatalogRelation> relations) =>
         relations.Where(relation => relation.IsView).Select(Cells (view) =>
         [
-            .. NameOf(catalog, view), ("view_definition", view.Definition), ("check_option", "NONE"), ("is_updatable", "NO"),
-            ("is_insertable_into", TakesRows(view)), ("is_trigger_updatable", "NO"), ("is_trigger_deletable", "NO"),
+            .. NameOf(catalog, view),
+            ("view_definition", view.Definition),
+            ("check_option", "NONE"),
+            ("is_updatable", "NO"),
+            ("is_insertable_into", ToYesOrNo(view.TakesInserts)),
+            ("is_trigger_updatable", "NO"),
+            ("is_trigger_deletable", "NO"),
             ("is_trigger_insertable_into", "NO"),
         ]);
 
     public static IEnumerable<Cells> Columns(PgCatalog catalog, IEnumerable<CatalogRelation> relations) =>
         Standard(relations).SelectMany(relation => relation.Columns.Select(Cells (column, index) =>
         [
-            .. NameOf(catalog, relation), ("column_name", column.Name), ("ordinal_position", index + 1),
-            ("is_nullable", column.IsRequired ? "NO" : "YES"), .. TypeOf(column.Type), ("udt_catalog", catalog.Session.Database),
-            ("udt_schema", PgSchemas.Catalog), ("dtd_identifier", $"{index + 1}"), ("is_self_referencing", "NO"), ("is_identity", "NO"),
-            ("identity_cycle", "NO"), ("is_generated", "NEVER"), ("is_updatable", "NO"),
+            .. NameOf(catalog, relation),
+            ("column_name", column.Name),
+            ("ordinal_position", index + 1),
+            ("is_nullable", ToYesOrNo(!column.IsRequired)),
+            .. TypeOf(column.Type),
+            ("udt_catalog", catalog.Session.Database),
+            ("udt_schema", PgSchemas.Catalog),
+            ("dtd_identifier", $"{index + 1}"),
+            ("is_self_referencing", "NO"),
+            ("is_identity", "NO"),
+            ("identity_cycle", "NO"),
+            ("is_generated", "NEVER"),
+            ("is_updatable", "NO"),
         ]));
 
     public static IEnumerable<Cells> Constraints(PgCatalog catalog) => catalog.Keyed.Select(Cells (table) =>
         [.. KeyOf(catalog, table), ("constraint_type", "PRIMARY KEY"), ("is_deferrable", "NO"), ("initially_deferred", "NO"), ("enforced", "YES")]);
 
     public static IEnumerable<Cells> KeyColumns(PgCatalog catalog, bool withPosition) =>
-        catalog.Keyed.SelectMany(table => table.Columns.Take(table.KeyCount).Select(Cells (column, index) => withPosition
-            ? [.. KeyOf(catalog, table), ("column_name", column.Name), ("ordinal_position", index + 1)]
-            : [.. KeyOf(catalog, table), ("column_name", column.Name)]));
+        catalog.Keyed.SelectMany(table => table.Columns.Take(table.KeyCount).Select(Cells (column, index) =>
+        {
+            Cells cells = [.. KeyOf(catalog, table), ("column_name", column.Name)];
+            return withPosition ? [.. cells, ("ordinal_position", index + 1)] : cells;
+        }));
 
-    public static IEnumerable<Cells> Privileges(PgCatalog catalog, IEnumerable<CatalogRelation> relations) =>
-        Standard(relations)
-            .SelectMany(relation => new[] { catalog.MayRead(relation) ? "SELECT" : null, catalog.MayInsert(relation) ? "INSERT" : null }
-                .OfType<string>()
-                .Select(Cells (privilege) =>
-                [
-                    ("grantor", PgCatalog.Owner), ("grantee", catalog.Session.User), .. NameOf(catalog, relation), ("privilege_type", privilege),
-                    ("is_grantable", "NO"), ("with_hierarchy", privilege == "SELECT" ? "YES" : "NO"),
-                ]));
+    public static IEnumerable<Cells> Privileges(PgCatalog catalog, IEnumerable<CatalogRelation> relations)
+    {
+        foreach (var relation in Standard(relations))
+        {
+            var mayRead = catalog.MayRead(relation);
+            var mayInsert = catalog.MayInsert(relation);
+            if (mayRead)
+            {
+                yield return CreatePrivilegeRow(catalog, relation, "SELECT");
+            }
 
-    public static IEnumerable<Cells> ColumnPrivileges(PgCatalog catalog, IEnumerable<CatalogRelation> relations) =>
-        relations.SelectMany(relation => Privileges(catalog, [relation]).SelectMany(right => relation.Columns.Select(
-            Cells (column) => [.. right.Where(cell => cell.Column != "with_hierarchy"), ("column_name", column.Name)])));
+            if (mayInsert)
+            {
+                yield return CreatePrivilegeRow(catalog, relation, "INSERT");
+            }
+        }
+    }
+
+    public static IEnumerable<Cells> ColumnPrivileges(PgCatalog catalog, IEnumerable<CatalogRelation> relations)
+    {
+        foreach (var relation in relations)
+        {
+            foreach (var tablePrivilege in Privileges(catalog, [relation]))
+            {
+                var sharedCells = tablePrivilege.Where(cell => cell.Column != "with_hierarchy");
+                foreach (var column in relation.Columns)
+                {
+                    yield return [.. sharedCells, ("column_name", column.Name)];
+                }
+            }
+        }
+    }
 
     public static IEnumerable<Cells> KeyTables(PgCatalog catalog) => catalog.Keyed.Select(table => KeyOf(catalog, table));
 
     public static IEnumerable<Cells> Collations(PgCatalog catalog) => ServerRows.Collations.Select(Cells (collation) =>
     [
-        ("collation_catalog", catalog.Session.Database), ("collation_schema", PgSchemas.Catalog), ("collation_name", collation.Name),
+        ("collation_catalog", catalog.Session.Database),
+        ("collation_schema", PgSchemas.Catalog),
+        ("collation_name", collation.Name),
         ("pad_attribute", "NO PAD"),
     ]);
 
@@ -77,14 +120,26 @@ internal static class InformationRows
     private static IEnumerable<CatalogRelation> Standard(IEnumerable<CatalogRelation> relations) =>
         relations.Where(relation => !relation.IsMaterialized);
 
-    private static string TakesRows(CatalogRelation relation) => relation.TakesInserts ? "YES" : "NO";
+    private static string ToYesOrNo(bool flag) => flag ? "YES" : "NO";
+
+    private static Cells CreatePrivilegeRow(PgCatalog catalog, CatalogRelation relation, string privilege) =>
+    [
+        ("grantor", PgCatalog.Owner),
+        ("grantee", catalog.Session.User),
+        .. NameOf(catalog, relation),
+        ("privilege_type", privilege),
+        ("is_grantable", "NO"),
+        ("with_hierarchy", ToYesOrNo(privilege == "SELECT")),
+    ];
 
     private static Cells NameOf(PgCatalog catalog, CatalogRelation relation) =>
         [("table_catalog", catalog.Session.Database), ("table_schema", relation.Schema), ("table_name", relation.Name)];
 
     private static Cells KeyOf(PgCatalog catalog, CatalogRelation table) =>
     [
-        ("constraint_catalog", catalog.Session.Database), ("constraint_schema", table.Schema), ("constraint_name", table.KeyName),
+        ("constraint_catalog", catalog.Session.Database),
+        ("constraint_schema", table.Schema),
+        ("constraint_name", table.KeyName),
         .. NameOf(catalog, table),
     ];
 
@@ -94,7 +149,8 @@ internal static class InformationRows
         Cells sizes = entry.Name switch
         {
             "int2" or "int4" or "int8" => [("numeric_precision", entry.Length * 8), ("numeric_precision_radix", 2), ("numeric_scale", 0)],
-            "float4" or "float8" => [("numeric_precision", entry.Name == "float4" ? 24 : 53), ("numeric_precision_radix", 2)],
+            "float4" => [("numeric_precision", 24), ("numeric_precision_radix", 2)],
+            "float8" => [("numeric_precision", 53), ("numeric_precision_radix", 2)],
             "numeric" when type is DecimalType digits && PgOids.ModifierOf(type) >= 0 =>
                 [("numeric_precision", digits.Precision), ("numeric_precision_radix", 10), ("numeric_scale", digits.Scale)],
             "numeric" => [("numeric_precision_radix", 10)],

@@ -7,10 +7,23 @@ internal static class ObjectAddresses
 {
     private static readonly (string Type, string Table)[] Tables =
     [
-        ("table", "pg_class"), ("view", "pg_class"), ("materialized view", "pg_class"), ("index", "pg_class"), ("table column", "pg_class"),
-        ("view column", "pg_class"), ("materialized view column", "pg_class"), ("table constraint", "pg_constraint"), ("type", "pg_type"),
-        ("function", "pg_proc"), ("schema", "pg_namespace"), ("role", "pg_authid"), ("database", "pg_database"), ("tablespace", "pg_tablespace"),
-        ("language", "pg_language"), ("access method", "pg_am"), ("collation", "pg_collation"),
+        ("table", "pg_class"),
+        ("view", "pg_class"),
+        ("materialized view", "pg_class"),
+        ("index", "pg_class"),
+        ("table column", "pg_class"),
+        ("view column", "pg_class"),
+        ("materialized view column", "pg_class"),
+        ("table constraint", "pg_constraint"),
+        ("type", "pg_type"),
+        ("function", "pg_proc"),
+        ("schema", "pg_namespace"),
+        ("role", "pg_authid"),
+        ("database", "pg_database"),
+        ("tablespace", "pg_tablespace"),
+        ("language", "pg_language"),
+        ("access method", "pg_am"),
+        ("collation", "pg_collation"),
     ];
 
     /// <param name="define">Takes a signature and a body.</param>
@@ -18,17 +31,28 @@ internal static class ObjectAddresses
     {
         define("pg_describe_object(oid, oid, int4) text", (catalog, a) => Find(catalog, a)?.Description);
         define("pg_identify_object(oid, oid, int4) type:text schema:text name:text identity:text", (catalog, a) =>
-            Find(catalog, a) is { } found
-                ? new object?[] { found.Type, found.Schema, found.Name is null ? null : PgNames.Quoted(found.Name), found.Identity }
-                : new object?[4]);
-        define("pg_identify_object_as_address(oid, oid, int4) type:text object_names:text[] object_args:text[]", (catalog, a) =>
-            Find(catalog, a) is { } found
-                ? new object?[] { found.Type, found.Names.ToList<object?>(), found.Arguments.ToList<object?>() }
-                : new object?[3]);
-        define("pg_get_object_address(text, text[], text[]) classid:oid objid:oid objsubid:int4", (catalog, a) =>
-            AddressOf(catalog, (string)a[0]!, Texts(a[1]), Texts(a[2])));
+        {
+            if (Find(catalog, a) is not { } found)
+            {
+                return new object?[4];
+            }
 
-        static List<string> Texts(object? array) => ((List<object?>)array!).ConvertAll(item =>
+            var name = found.Name is null ? null : PgNames.Quoted(found.Name);
+            return new object?[] { found.Type, found.Schema, name, found.Identity };
+        });
+        define("pg_identify_object_as_address(oid, oid, int4) type:text object_names:text[] object_args:text[]", (catalog, a) =>
+        {
+            if (Find(catalog, a) is not { } found)
+            {
+                return new object?[3];
+            }
+
+            return new object?[] { found.Type, found.Names.ToList<object?>(), found.Arguments.ToList<object?>() };
+        });
+        define("pg_get_object_address(text, text[], text[]) classid:oid objid:oid objsubid:int4", (catalog, a) =>
+            AddressOf(catalog, (string)a[0]!, ToStringList(a[1]), ToStringList(a[2])));
+
+        static List<string> ToStringList(object? array) => ((List<object?>)array!).ConvertAll(item =>
             (string?)item ?? throw SqlError.Of(SqlError.InvalidParameterValue, "the names and arguments of an object cannot be null"));
     }
 
@@ -40,62 +64,105 @@ internal static class ObjectAddresses
         return table switch
         {
             "pg_class" => OfRelation(catalog, oid, (int)address[2]!),
-            "pg_constraint" when catalog.FindByConstraint(oid) is { } owner => new Identified(
-                type, owner.Schema, null, [owner.Schema, owner.Name, owner.KeyName],
-                $"{PgNames.Quoted(owner.KeyName)} on {Qualified([owner.Schema, owner.Name])}",
-                $"constraint {owner.KeyName} on table {catalog.NameOf(PgTypes.RegClass, owner.Oid)}"),
+            "pg_constraint" when catalog.FindByConstraint(oid) is { } owner => IdentifyConstraint(catalog, type, owner),
             "pg_type" when PgOids.Find(oid) is { } entry =>
                 new Identified(type, PgSchemas.Catalog, entry.Name, [FullName(entry)], FullName(entry), $"type {entry.Shown}"),
-            "pg_proc" when Routines.Find(oid) is { } routine => new Identified(
-                type, PgSchemas.Catalog, null, [PgSchemas.Catalog, routine.Name],
-                $"{Qualified([PgSchemas.Catalog, routine.Name])}({string.Join(',', routine.Parameters.Select(FullName))})",
-                $"function {routine.Signature}")
-            { Arguments = [.. routine.Parameters.Select(FullName)] },
+            "pg_proc" when Routines.Find(oid) is { } routine => IdentifyFunction(type, routine),
             _ => Named(catalog, table).Where(entry => entry.Oid == oid).Select(entry => OfName(type, entry.Name)).FirstOrDefault(),
+        };
+    }
+
+    private static Identified IdentifyConstraint(PgCatalog catalog, string type, CatalogRelation table) => new(
+        type,
+        table.Schema,
+        Name: null,
+        Names: [table.Schema, table.Name, table.KeyName],
+        Identity: $"{PgNames.Quoted(table.KeyName)} on {Qualified([table.Schema, table.Name])}",
+        Description: $"constraint {table.KeyName} on table {catalog.NameOf(PgTypes.RegClass, table.Oid)}");
+
+    private static Identified IdentifyFunction(string type, Routine routine)
+    {
+        string[] names = [PgSchemas.Catalog, routine.Name];
+        string[] arguments = [.. routine.Parameters.Select(FullName)];
+        var identity = $"{Qualified(names)}({string.Join(',', arguments)})";
+        return new Identified(type, PgSchemas.Catalog, Name: null, names, identity, $"function {routine.Signature}")
+        {
+            Arguments = arguments,
         };
     }
 
     private static Identified OfName(string type, string name)
     {
-        var schema = type == "collation" ? PgSchemas.Catalog : null;
-        string[] names = schema is null ? [name] : [schema, name];
-        return new Identified(type, schema, name, names, Qualified(names), $"{type} {(schema is null ? name : PgNames.Quoted(name))}");
+        if (type != "collation")
+        {
+            return new Identified(type, Schema: null, name, [name], Qualified([name]), $"{type} {name}");
+        }
+
+        string[] names = [PgSchemas.Catalog, name];
+        return new Identified(type, PgSchemas.Catalog, name, names, Qualified(names), $"{type} {PgNames.Quoted(name)}");
     }
 
-    private static Identified? OfRelation(PgCatalog catalog, long oid, int number)
+    private static Identified? OfRelation(PgCatalog catalog, long oid, int columnNumber)
     {
         if ((catalog.Find(oid) ?? catalog.FindByIndex(oid)) is not { } relation)
         {
             return null;
         }
 
-        var type = relation.Oid != oid ? "index" : relation.IsTable ? "table" : relation.IsMaterialized ? "materialized view" : "view";
-        string[] names = [relation.Schema, relation.Oid == oid ? relation.Name : relation.KeyName];
+        var isIndex = relation.Oid != oid;
+        var type = isIndex ? "index" : GetObjectType(relation);
+        var name = isIndex ? relation.KeyName : relation.Name;
+        string[] names = [relation.Schema, name];
         var description = $"{type} {catalog.NameOf(PgTypes.RegClass, oid)}";
-        return number == 0 ? new Identified(type, names[0], names[1], names, Qualified(names), description)
-            : catalog.Describe(relation).Columns.ElementAtOrDefault(number - 1) is { Name: var column }
-                ? new Identified(
-                    $"{type} column", names[0], names[1], [.. names, column], Qualified([.. names, column]), $"column {column} of {description}")
-            : null;
+        if (columnNumber == 0)
+        {
+            return new Identified(type, relation.Schema, name, names, Qualified(names), description);
+        }
+
+        if (catalog.Describe(relation).Columns.ElementAtOrDefault(columnNumber - 1) is not { } column)
+        {
+            return null;
+        }
+
+        string[] columnPath = [.. names, column.Name];
+        return new Identified(
+            $"{type} column", relation.Schema, name, columnPath, Qualified(columnPath), $"column {column.Name} of {description}");
     }
+
+    private static string GetObjectType(CatalogRelation relation) => relation switch
+    {
+        { IsTable: true } => "table",
+        { IsMaterialized: true } => "materialized view",
+        _ => "view",
+    };
 
     private static object?[] AddressOf(PgCatalog catalog, string type, List<string> names, List<string> arguments)
     {
         var table = Array.Find(Tables, entry => entry.Type == type).Table
             ?? throw SqlError.Of(SqlError.FeatureNotSupported, $"the catalog has no objects of the type \"{type}\"");
         var isColumn = type.EndsWith(" column", StringComparison.Ordinal);
-        var last = names.LastOrDefault();
-        var owner = isColumn || table == "pg_constraint" ? catalog.Find(catalog.OidOf(PgTypes.RegClass, Qualified(names.SkipLast(1)))) : null;
+        var objectName = names.LastOrDefault();
+        CatalogRelation? owner = null;
+        if (isColumn || table == "pg_constraint")
+        {
+            owner = catalog.Find(catalog.OidOf(PgTypes.RegClass, Qualified(names.SkipLast(1))));
+        }
+
         var oid = table switch
         {
             "pg_class" => owner?.Oid ?? catalog.OidOf(PgTypes.RegClass, Qualified(names)),
-            "pg_constraint" => owner is not null && owner.KeyName == last ? owner.ConstraintOid : 0,
-            "pg_type" => catalog.OidOf(PgTypes.RegType, last ?? ""),
+            "pg_constraint" => owner is not null && owner.KeyName == objectName ? owner.ConstraintOid : 0,
+            "pg_type" => catalog.OidOf(PgTypes.RegType, objectName ?? ""),
             "pg_proc" => catalog.OidOf(PgTypes.RegProcedure, $"{Qualified(names)}({string.Join(',', arguments)})"),
-            _ => Named(catalog, table).FirstOrDefault(entry => entry.Name == last).Oid,
+            _ => Named(catalog, table).FirstOrDefault(entry => entry.Name == objectName).Oid,
         };
-        var number = isColumn && owner is not null ? catalog.Describe(owner).Columns.ToList().FindIndex(column => column.Name == last) + 1 : 0;
-        object?[] address = [SystemTable.OidOf(table), oid, number];
+        var columnNumber = 0;
+        if (isColumn && owner is not null)
+        {
+            columnNumber = catalog.Describe(owner).Columns.ToList().FindIndex(column => column.Name == objectName) + 1;
+        }
+
+        object?[] address = [SystemTable.OidOf(table), oid, columnNumber];
         if (Find(catalog, address)?.Type != type)
         {
             throw SqlError.Of(SqlError.UndefinedObject, $"{type} \"{string.Join('.', names)}\" does not exist");
@@ -118,10 +185,18 @@ internal static class ObjectAddresses
 
     private static string Qualified(IEnumerable<string> names) => string.Join('.', names.Select(PgNames.Quoted));
 
-    /// <summary>The names that SQL has as keywords need no schema.</summary>
-    private static string FullName(PgTypeEntry type) => type.IsArray ? $"{FullName(PgOids.Find(type.ItemOid)!)}[]"
-        : (type.Shown != type.Name && type.Shown[0] != '"') || type.Name is "numeric" or "interval" or "bit" ? type.Shown
-        : $"{PgSchemas.Catalog}.{type.Shown}";
+    /// <summary>Qualifies a type's name with its schema, unless the name is an SQL keyword.</summary>
+    private static string FullName(PgTypeEntry type)
+    {
+        if (type.IsArray)
+        {
+            return $"{FullName(PgOids.Find(type.ItemOid)!)}[]";
+        }
+
+        var hasKeywordAlias = type.Shown != type.Name && type.Shown[0] != '"';
+        var isKeyword = hasKeywordAlias || type.Name is "numeric" or "interval" or "bit";
+        return isKeyword ? type.Shown : $"{PgSchemas.Catalog}.{type.Shown}";
+    }
 
     /// <param name="Name">Null unless it identifies the object within its schema.</param>
     private sealed record Identified(string Type, string? Schema, string? Name, string[] Names, string Identity, string Description)

@@ -34,7 +34,7 @@ internal sealed class PgCatalog : IPgCatalog
     private readonly Lazy<Task<Dictionary<long, CatalogRelation>>> _topics;
     private readonly ConcurrentDictionary<string, TopicColumns?> _guessed = [];
 
-    /// <param name="sources">Only the streams and tables that the user may know of.</param>
+    /// <param name="sources">Only the streams and tables that are visible to the user.</param>
     public PgCatalog(Catalog sources, IPgSession session, ICatalogHost host)
     {
         _sources = sources;
@@ -42,14 +42,8 @@ internal sealed class PgCatalog : IPgCatalog
         Host = host;
 
         // A table uses three OIDs: for itself, its index and its key.
-        _public = new(() => Number(
-            sources.Sources.Keys, FirstSourceOid, step: 4,
-            (oid, name) => CatalogRelation.Of(oid, ShownName(name), sources.Sources[name].WithExactTypes(), IsDump)));
-        _topics = new(async () => Number(
-            IsDump ? [] : await host.ListTopicsAsync(),
-            FirstTopicOid,
-            step: 1,
-            (oid, name) => new CatalogRelation(oid, PgSchemas.Topics, name) { Topic = name, Comment = $"The records of the topic {name}" }));
+        _public = new(() => Number(sources.Sources.Keys, FirstSourceOid, step: 4, CreateSourceRelation));
+        _topics = new(ListTopicRelationsAsync);
     }
 
     public IPgSession Session { get; }
@@ -59,9 +53,23 @@ internal sealed class PgCatalog : IPgCatalog
     public bool IsDump => Dumps.IsDump(Session.Setting("application_name"));
 
     /// <summary>The last one is the user.</summary>
-    public IReadOnlyList<(long Oid, string Name)> Roles => IsDump ? [Dumps.SchemaOwner, (OwnerOid, Session.User)]
-        : Session.User == Owner ? [(OwnerOid, Owner)]
-        : [(OwnerOid, Owner), (UserOid, Session.User)];
+    public IReadOnlyList<(long Oid, string Name)> Roles
+    {
+        get
+        {
+            if (IsDump)
+            {
+                return [Dumps.SchemaOwner, (OwnerOid, Session.User)];
+            }
+
+            if (Session.User == Owner)
+            {
+                return [(OwnerOid, Owner)];
+            }
+
+            return [(OwnerOid, Owner), (UserOid, Session.User)];
+        }
+    }
 
     public IReadOnlyList<(long Oid, string Name, string? Comment)> Schemas => IsDump ? Dumps.Schemas : PgSchemas.All;
 
@@ -75,24 +83,32 @@ internal sealed class PgCatalog : IPgCatalog
     /// <param name="withImplicit">Whether pg_catalog comes first if the setting does not name it.</param>
     public List<string> SearchPath(bool withImplicit)
     {
-        var named = PgSchemas.Split(Session.Setting("search_path") ?? PgSchemas.Public, ',').Where(name => PgSchemas.OidOf(name) != 0).ToList();
-        return [.. (withImplicit && !named.Contains(PgSchemas.Catalog) ? named.Prepend(PgSchemas.Catalog) : named).Distinct()];
+        var setting = Session.Setting("search_path") ?? PgSchemas.Public;
+        var schemas = PgSchemas.Split(setting, ',').Where(name => PgSchemas.OidOf(name) != 0).ToList();
+        if (withImplicit && !schemas.Contains(PgSchemas.Catalog))
+        {
+            schemas.Insert(0, PgSchemas.Catalog);
+        }
+
+        return [.. schemas.Distinct()];
     }
 
     /// <summary>Guesses the columns of the topics that a query names. Without this, planning the query blocks its thread for the guesses.</summary>
     public Task LoadAsync(Select select)
     {
-        var path = SearchPath(withImplicit: false);
-        return GuessAsync(
-            select.Relations
-                .Where(relation => relation.Schema is null ? path.Contains(PgSchemas.Topics) : relation.Schema == PgSchemas.Topics)
-                .Select(relation => relation.Name));
+        var areTopicsOnPath = SearchPath(withImplicit: false).Contains(PgSchemas.Topics);
+        var topics = select.Relations
+            .Where(relation => relation.Schema is null ? areTopicsOnPath : relation.Schema == PgSchemas.Topics)
+            .Select(relation => relation.Name);
+        return GuessAsync(topics);
     }
 
     public Relation? FindRelation(string? schema, string name)
     {
-        if (Candidates(schema).Select(candidate => SystemTable.All.GetValueOrDefault((candidate, name)))
-            .FirstOrDefault(systemTable => systemTable is not null) is not { } table)
+        var table = Candidates(schema)
+            .Select(candidate => SystemTable.All.GetValueOrDefault((candidate, name)))
+            .FirstOrDefault(systemTable => systemTable is not null);
+        if (table is null)
         {
             return null;
         }
@@ -103,8 +119,7 @@ internal sealed class PgCatalog : IPgCatalog
     }
 
     public Source? FindSource(string? schema, string name) => Candidates(schema)
-        .Select(candidate =>
-            candidate == PgSchemas.Public ? FindDeclared(name) : candidate == PgSchemas.Topics ? Guess(name)?.ToSource(Host.Schemas) : null)
+        .Select(candidate => FindSourceInSchema(candidate, name))
         .FirstOrDefault(source => source is not null);
 
     public long OidOf(SqlType regType, string name) => FindOid(regType, name) ?? throw ObjectNames.Unknown(regType, name);
@@ -117,19 +132,38 @@ internal sealed class PgCatalog : IPgCatalog
             return number;
         }
 
+        if (regType != PgTypes.RegClass)
+        {
+            return ObjectNames.Find(this, regType, text);
+        }
+
         var parts = PgSchemas.Split(text, '.');
         var schema = parts.Count > 1 ? parts[^2] : null;
         var name = parts[^1];
-        return regType == PgTypes.RegClass ? Candidates(schema).Select(candidate => FindOid(candidate, name)).FirstOrDefault(oid => oid is not null)
-            : ObjectNames.Find(this, regType, text);
+        return Candidates(schema).Select(candidate => FindOid(candidate, name)).FirstOrDefault(oid => oid is not null);
     }
 
-    public string NameOf(SqlType regType, long oid) =>
-        (oid == 0 ? "-" : regType == PgTypes.RegClass ? RelationName(oid) : ObjectNames.NameOf(this, regType, oid))
-        ?? oid.ToString(CultureInfo.InvariantCulture);
+    public string NameOf(SqlType regType, long oid)
+    {
+        if (oid == 0)
+        {
+            return "-";
+        }
 
-    public CatalogRelation? Find(long oid) =>
-        (oid >= FirstTopicOid ? Wait(_topics.Value) : oid >= FirstSourceOid ? _public.Value : SystemByOid).GetValueOrDefault(oid);
+        var name = regType == PgTypes.RegClass ? RelationName(oid) : ObjectNames.NameOf(this, regType, oid);
+        return name ?? oid.ToString(CultureInfo.InvariantCulture);
+    }
+
+    public CatalogRelation? Find(long oid)
+    {
+        var relations = oid switch
+        {
+            >= FirstTopicOid => Wait(_topics.Value),
+            >= FirstSourceOid => _public.Value,
+            _ => SystemByOid,
+        };
+        return relations.GetValueOrDefault(oid);
+    }
 
     /// <summary>The table whose primary key has this index.</summary>
     public CatalogRelation? FindByIndex(long oid) => _public.Value.GetValueOrDefault(oid - 1) is { KeyCount: > 0 } table ? table : null;
@@ -137,8 +171,12 @@ internal sealed class PgCatalog : IPgCatalog
     public CatalogRelation? FindByConstraint(long oid) => FindByIndex(oid - 1);
 
     /// <summary>Whether the name alone, without its schema, means this relation.</summary>
-    public bool IsVisible(CatalogRelation relation) => SearchPath(withImplicit: true)
-        .FirstOrDefault(schema => schema == relation.Schema || FindOid(schema, relation.Name) is not null) == relation.Schema;
+    public bool IsVisible(CatalogRelation relation)
+    {
+        var firstSchemaWithName = SearchPath(withImplicit: true)
+            .FirstOrDefault(schema => schema == relation.Schema || FindOid(schema, relation.Name) is not null);
+        return firstSchemaWithName == relation.Schema;
+    }
 
     public bool MayRead(CatalogRelation relation) => relation.Topic is null || Host.MayRead(relation.Topic);
 
@@ -154,8 +192,15 @@ internal sealed class PgCatalog : IPgCatalog
         return [.. relations.Select(Describe)];
     }
 
-    public CatalogRelation Describe(CatalogRelation relation) =>
-        relation.Schema == PgSchemas.Topics ? relation with { Columns = Guess(relation.Name)?.Columns ?? [] } : relation;
+    public CatalogRelation Describe(CatalogRelation relation)
+    {
+        if (relation.Schema != PgSchemas.Topics)
+        {
+            return relation;
+        }
+
+        return relation with { Columns = Guess(relation.Name)?.Columns ?? [] };
+    }
 
     /// <summary>
     /// Tools ask for a relation by the OID that an earlier response had, maybe from another node. So the OID is a hash of the name (FNV-1a). Where
@@ -165,10 +210,14 @@ internal sealed class PgCatalog : IPgCatalog
         IEnumerable<string> names, long first, int step, Func<long, string, CatalogRelation> create)
     {
         const uint Range = 1_000_000_000;
+        const uint FnvOffsetBasis = 2166136261;
+        const uint FnvPrime = 16777619;
         var relations = new Dictionary<long, CatalogRelation>();
         foreach (var name in names.Order(StringComparer.Ordinal))
         {
-            var oid = first + (name.Aggregate(2166136261, (hash, letter) => unchecked((hash ^ letter) * 16777619)) % Range / step * step);
+            var nameHash = name.Aggregate(FnvOffsetBasis, (hash, letter) => unchecked((hash ^ letter) * FnvPrime));
+            var slot = nameHash % Range / step;
+            var oid = first + (slot * step);
             while (relations.ContainsKey(oid))
             {
                 oid += step;
@@ -183,13 +232,32 @@ internal sealed class PgCatalog : IPgCatalog
     /// <summary>Planning and functions are synchronous.</summary>
     private static T Wait<T>(Task<T> task) => task.GetAwaiter().GetResult();
 
+    private CatalogRelation CreateSourceRelation(long oid, string name) =>
+        CatalogRelation.Of(oid, ShownName(name), _sources.Sources[name].WithExactTypes(), IsDump);
+
+    private async Task<Dictionary<long, CatalogRelation>> ListTopicRelationsAsync()
+    {
+        var topics = IsDump ? [] : await Host.ListTopicsAsync();
+        return Number(topics, FirstTopicOid, step: 1, CreateTopicRelation);
+    }
+
+    private static CatalogRelation CreateTopicRelation(long oid, string name) =>
+        new(oid, PgSchemas.Topics, name) { Topic = name, Comment = $"The records of the topic {name}" };
+
+    private Source? FindSourceInSchema(string schema, string name) => schema switch
+    {
+        PgSchemas.Public => FindDeclared(name),
+        PgSchemas.Topics => Guess(name)?.ToSource(Host.Schemas),
+        _ => null,
+    };
+
     private List<string> Candidates(string? schema) => schema is null ? SearchPath(withImplicit: true) : [schema];
 
     /// <summary>ORDERS is shown as orders, unless another source has that name.</summary>
     private string ShownName(string name)
     {
-        var shown = PgNames.Shown(name);
-        return _sources.Sources.ContainsKey(shown) ? name : shown;
+        var displayName = PgNames.Shown(name);
+        return _sources.Sources.ContainsKey(displayName) ? name : displayName;
     }
 
     private Source? FindDeclared(string name) => new[] { name, name.ToUpperInvariant() }
@@ -223,10 +291,16 @@ internal sealed class PgCatalog : IPgCatalog
 
     private async Task GuessAsync(IEnumerable<string> topics)
     {
-        if (topics.Where(topic => !_guessed.ContainsKey(topic)).Distinct().ToList() is { Count: > 0 } missing)
+        var missing = topics.Where(topic => !_guessed.ContainsKey(topic)).Distinct().ToList();
+        if (missing.Count == 0)
         {
-            var guesses = await Host.GuessAsync(missing);
-            missing.ForEach(topic => _guessed.TryAdd(topic, guesses.GetValueOrDefault(topic)?.ToColumns(topic)));
+            return;
+        }
+
+        var guesses = await Host.GuessAsync(missing);
+        foreach (var topic in missing)
+        {
+            _guessed.TryAdd(topic, guesses.GetValueOrDefault(topic)?.ToColumns(topic));
         }
     }
 }

@@ -29,14 +29,19 @@ internal static class PgSchemas
         for (var at = 0; at < text.Length; at++)
         {
             var next = text[at];
-            if (next == '"' && !(isQuoted && at + 1 < text.Length && text[at + 1] == '"'))
+            var isEscapedQuote = isQuoted && text.AsSpan(at) is ['"', '"', ..];
+            if (isEscapedQuote)
+            {
+                part.Append('"');
+                at++;
+            }
+            else if (next == '"')
             {
                 isQuoted = !isQuoted;
             }
             else if (isQuoted)
             {
                 part.Append(next);
-                at += next == '"' ? 1 : 0;
             }
             else if (next == separator)
             {

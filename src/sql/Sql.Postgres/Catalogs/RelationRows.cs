@@ -13,23 +13,45 @@ internal static class RelationRows
         foreach (var relation in relations)
         {
             // -1 is PostgreSQL's value for a number of rows that is not known.
-            Cells both =
+            Cells sharedCells =
             [
-                ("relnamespace", PgSchemas.OidOf(relation.Schema)), ("relowner", PgCatalog.OwnerOid), ("reltuples", -1d), ("relpersistence", "p"),
+                ("relnamespace", PgSchemas.OidOf(relation.Schema)),
+                ("relowner", PgCatalog.OwnerOid),
+                ("reltuples", -1d),
+                ("relpersistence", "p"),
                 ("relispopulated", true),
             ];
+            var kind = relation switch
+            {
+                { IsTable: true } => "r",
+                { IsView: true } => "v",
+                _ => "m",
+            };
+            var accessMethod = relation.IsView ? 0L : Heap;
+            var replicaIdentity = relation.IsView ? "n" : "d";
             yield return
             [
-                .. both, ("oid", relation.Oid), ("relname", relation.Name), ("relkind", relation.IsTable ? "r" : relation.IsView ? "v" : "m"),
-                ("relam", relation.IsView ? 0L : Heap), ("relnatts", relation.Columns.Count), ("relhasindex", relation.KeyCount > 0),
-                ("relreplident", relation.IsView ? "n" : "d"), ("relacl", Privileges.ListOf(catalog, relation)),
+                .. sharedCells,
+                ("oid", relation.Oid),
+                ("relname", relation.Name),
+                ("relkind", kind),
+                ("relam", accessMethod),
+                ("relnatts", relation.Columns.Count),
+                ("relhasindex", relation.KeyCount > 0),
+                ("relreplident", replicaIdentity),
+                ("relacl", Privileges.ListOf(catalog, relation)),
             ];
             if (relation.KeyCount > 0)
             {
                 yield return
                 [
-                    .. both, ("oid", relation.IndexOid), ("relname", relation.KeyName), ("relkind", "i"), ("relam", Btree),
-                    ("relnatts", relation.KeyCount), ("relreplident", "n"),
+                    .. sharedCells,
+                    ("oid", relation.IndexOid),
+                    ("relname", relation.KeyName),
+                    ("relkind", "i"),
+                    ("relam", Btree),
+                    ("relnatts", relation.KeyCount),
+                    ("relreplident", "n"),
                 ];
             }
         }
@@ -42,13 +64,22 @@ internal static class RelationRows
         table => table.Columns.Take(table.KeyCount).Select((column, index) => Attribute(table.IndexOid, column with { IsRequired = false }, index)));
 
     /// <summary>The comments of topics' columns are left out, so that a list of tables with their comments samples no records.</summary>
-    public static IEnumerable<Cells> Descriptions(PgCatalog catalog, IEnumerable<CatalogRelation> relations) =>
-        relations.SelectMany(relation => relation.Columns.Select(column => column.Comment).Prepend(relation.Comment)
-                .Select((comment, number) => (relation.Oid, Of: "pg_class", Number: number, Comment: comment)))
-            .Concat(catalog.Schemas.Select(schema => (schema.Oid, Of: "pg_namespace", Number: 0, schema.Comment)))
-            .Where(entry => entry.Comment is not null)
-            .Select(Cells (entry) =>
-                [("objoid", entry.Oid), ("classoid", SystemTable.OidOf(entry.Of)), ("objsubid", entry.Number), ("description", entry.Comment)]);
+    public static IEnumerable<Cells> Descriptions(PgCatalog catalog, IEnumerable<CatalogRelation> relations)
+    {
+        // Number 0 is the relation itself, and its columns count from 1.
+        var relationComments = relations.SelectMany(relation => relation.Columns
+            .Select(column => column.Comment)
+            .Prepend(relation.Comment)
+            .Select((comment, number) => (relation.Oid, Table: "pg_class", Number: number, Comment: comment)));
+        var schemaComments = catalog.Schemas.Select(schema => (schema.Oid, Table: "pg_namespace", Number: 0, schema.Comment));
+        return relationComments.Concat(schemaComments).Where(entry => entry.Comment is not null).Select(Cells (entry) =>
+        [
+            ("objoid", entry.Oid),
+            ("classoid", SystemTable.OidOf(entry.Table)),
+            ("objsubid", entry.Number),
+            ("description", entry.Comment),
+        ]);
+    }
 
     public static IEnumerable<Cells> Views(IEnumerable<CatalogRelation> relations) => relations.Where(relation => relation.IsView).Select(
         Cells (view) => [("schemaname", view.Schema), ("viewname", view.Name), ("viewowner", PgCatalog.Owner), ("definition", view.Definition)]);
@@ -56,15 +87,24 @@ internal static class RelationRows
     public static IEnumerable<Cells> MaterializedViews(PgCatalog catalog) => catalog.Sources.Where(relation => relation.IsMaterialized).Select(
         Cells (view) =>
         [
-            ("schemaname", view.Schema), ("matviewname", view.Name), ("matviewowner", PgCatalog.Owner), ("hasindexes", false), ("ispopulated", true),
+            ("schemaname", view.Schema),
+            ("matviewname", view.Name),
+            ("matviewowner", PgCatalog.Owner),
+            ("hasindexes", false),
+            ("ispopulated", true),
             ("definition", view.Definition),
         ]);
 
     public static IEnumerable<Cells> Tables(IEnumerable<CatalogRelation> relations) => relations.Where(relation => relation.IsTable).Select(
         Cells (table) =>
         [
-            ("schemaname", table.Schema), ("tablename", table.Name), ("tableowner", PgCatalog.Owner), ("hasindexes", table.KeyCount > 0),
-            ("hasrules", false), ("hastriggers", false), ("rowsecurity", false),
+            ("schemaname", table.Schema),
+            ("tablename", table.Name),
+            ("tableowner", PgCatalog.Owner),
+            ("hasindexes", table.KeyCount > 0),
+            ("hasrules", false),
+            ("hastriggers", false),
+            ("rowsecurity", false),
         ]);
 
     /// <summary>Nothing is counted, so all counters are null.</summary>
@@ -75,9 +115,19 @@ internal static class RelationRows
 
     public static Cells Index(CatalogRelation table) =>
     [
-        ("indexrelid", table.IndexOid), ("indrelid", table.Oid), ("indnatts", table.KeyCount), ("indnkeyatts", table.KeyCount),
-        ("indisunique", true), ("indisprimary", true), ("indimmediate", true), ("indisvalid", true), ("indisready", true), ("indislive", true),
-        ("indkey", ForKeys(table, index => index + 1)), ("indoption", ForKeys(table, _ => 0)), ("indclass", ForKeys(table, _ => 0L)),
+        ("indexrelid", table.IndexOid),
+        ("indrelid", table.Oid),
+        ("indnatts", table.KeyCount),
+        ("indnkeyatts", table.KeyCount),
+        ("indisunique", true),
+        ("indisprimary", true),
+        ("indimmediate", true),
+        ("indisvalid", true),
+        ("indisready", true),
+        ("indislive", true),
+        ("indkey", ForKeys(table, index => index + 1)),
+        ("indoption", ForKeys(table, _ => 0)),
+        ("indclass", ForKeys(table, _ => 0L)),
         ("indcollation", ForKeys(table, index => TypeRows.CollationOf(PgOids.Of(table.Columns[index].Type)))),
     ];
 
@@ -86,22 +136,43 @@ internal static class RelationRows
 
     public static Cells Constraint(CatalogRelation table) =>
     [
-        ("oid", table.ConstraintOid), ("conname", table.KeyName), ("connamespace", PgSchemas.OidOf(table.Schema)), ("contype", "p"),
-        ("convalidated", true), ("conrelid", table.Oid), ("conindid", table.IndexOid), ("confupdtype", " "), ("confdeltype", " "),
-        ("confmatchtype", " "), ("conislocal", true), ("connoinherit", true), ("conkey", ForKeys(table, index => index + 1)),
+        ("oid", table.ConstraintOid),
+        ("conname", table.KeyName),
+        ("connamespace", PgSchemas.OidOf(table.Schema)),
+        ("contype", "p"),
+        ("convalidated", true),
+        ("conrelid", table.Oid),
+        ("conindid", table.IndexOid),
+        ("confupdtype", " "),
+        ("confdeltype", " "),
+        ("confmatchtype", " "),
+        ("conislocal", true),
+        ("connoinherit", true),
+        ("conkey", ForKeys(table, index => index + 1)),
     ];
 
     private static List<object?> ForKeys(CatalogRelation table, Func<int, object?> value) => [.. Enumerable.Range(0, table.KeyCount).Select(value)];
 
-    private static Cells Attribute(long relation, CatalogColumn column, int index)
+    private static Cells Attribute(long relationOid, CatalogColumn column, int index)
     {
         var type = PgOids.Of(column.Type);
         return
         [
-            ("attrelid", relation), ("attname", column.Name), ("atttypid", (long)type.Oid), ("attstattarget", -1), ("attlen", (int)type.Length),
-            ("attnum", index + 1), ("attndims", type.IsArray ? 1 : 0), ("attcacheoff", -1), ("atttypmod", PgOids.ModifierOf(column.Type)),
-            ("attbyval", TypeRows.IsByValue(type)), ("attalign", TypeRows.AlignmentOf(type)), ("attstorage", TypeRows.StorageOf(type)),
-            ("attnotnull", column.IsRequired), ("attislocal", true), ("attcollation", TypeRows.CollationOf(type)),
+            ("attrelid", relationOid),
+            ("attname", column.Name),
+            ("atttypid", (long)type.Oid),
+            ("attstattarget", -1),
+            ("attlen", (int)type.Length),
+            ("attnum", index + 1),
+            ("attndims", type.IsArray ? 1 : 0),
+            ("attcacheoff", -1),
+            ("atttypmod", PgOids.ModifierOf(column.Type)),
+            ("attbyval", TypeRows.IsByValue(type)),
+            ("attalign", TypeRows.AlignmentOf(type)),
+            ("attstorage", TypeRows.StorageOf(type)),
+            ("attnotnull", column.IsRequired),
+            ("attislocal", true),
+            ("attcollation", TypeRows.CollationOf(type)),
         ];
     }
 }

@@ -9,13 +9,18 @@ namespace Milena.Sql.Postgres.Catalogs;
 /// <param name="Form">Null for the input and output functions of types, which only the catalog has.</param>
 internal sealed record Routine(long Oid, string Name, IReadOnlyList<PgTypeEntry> Parameters, PgTypeEntry Result, PgForm? Form)
 {
-    public string Arguments => string.Join(
-        ", ", Parameters.Select((type, index) => (Form is { IsVariadic: true } && index == Parameters.Count - 1 ? "VARIADIC " : "") + type.Shown));
+    public string Arguments => string.Join(", ", Parameters.Select(FormatParameter));
 
     public string Returns => Form is { IsTable: true } ? $"SETOF {Result.Shown}" : Result.Shown;
 
     /// <summary>As a <c>regprocedure</c> shows it.</summary>
     public string Signature => $"{PgNames.Quoted(Name)}({string.Join(',', Parameters.Select(type => type.Shown))})";
+
+    private string FormatParameter(PgTypeEntry type, int index)
+    {
+        var isVariadic = Form is { IsVariadic: true } && index == Parameters.Count - 1;
+        return isVariadic ? "VARIADIC " + type.Shown : type.Shown;
+    }
 }
 
 /// <summary>The scalar and set-returning functions of PostgreSQL's dialect, and those that pg_type names.</summary>
@@ -24,12 +29,7 @@ internal static class Routines
     /// <summary>PostgreSQL leaves these numbers unused.</summary>
     private const long FirstOid = 8000;
 
-    public static IReadOnlyList<Routine> All { get; } =
-    [
-        .. PgOids.All.SelectMany(OfType).DistinctBy(routine => routine.Name)
-            .Concat(PgFunctions.All.Forms.Where(entry => entry.Name[0] is '_' or (>= 'A' and <= 'Z')).Select(entry => Of(entry.Name, entry.Form)))
-            .Select((routine, index) => routine with { Oid = FirstOid + index }),
-    ];
+    public static IReadOnlyList<Routine> All { get; } = CreateAllRoutines();
 
     private static ILookup<string, Routine> ByName { get; } = All.ToLookup(routine => routine.Name);
 
@@ -48,27 +48,62 @@ internal static class Routines
         }
 
         var types = list.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(TypeNames.Find);
-        return PgSchemas.Split(name, '.') is ([_] or [PgSchemas.Catalog, _]) and [.., var last]
-            ? ByName[last].FirstOrDefault(routine => types.SequenceEqual(routine.Parameters))
-            : null;
+        var nameParts = PgSchemas.Split(name, '.');
+        if (nameParts is not ([_] or [PgSchemas.Catalog, _]))
+        {
+            return null;
+        }
+
+        return ByName[nameParts[^1]].FirstOrDefault(routine => types.SequenceEqual(routine.Parameters));
     }
 
     /// <summary>The input or output function of a type. Drivers recognize arrays by these.</summary>
     /// <param name="suffix"><c>in</c>, <c>out</c>, <c>recv</c> or <c>send</c>.</param>
     public static long OidOf(PgTypeEntry type, string suffix) => ByName[NameOf(type, suffix)].First().Oid;
 
-    public static IEnumerable<Cells> Rows() => All.Select(Cells (routine) =>
-    [
-        ("oid", routine.Oid), ("proname", routine.Name), ("pronamespace", PgSchemas.OidOf(PgSchemas.Catalog)), ("proowner", PgCatalog.OwnerOid),
-        ("prolang", TypeRows.InternalLanguage), ("procost", 1d), ("prokind", "f"), ("proisstrict", routine.Form is not { AcceptsNull: true }),
-        ("proretset", routine.Form is { IsTable: true }), ("provolatile", routine.Form is { IsVolatile: true } ? "v" : "s"), ("proparallel", "s"),
-        ("provariadic", routine.Form is { IsVariadic: true } ? (long)routine.Parameters[^1].Oid : 0L), ("pronargs", routine.Parameters.Count),
-        ("proargtypes", routine.Parameters.Select(object? (type) => (long)type.Oid).ToList()), ("prorettype", (long)routine.Result.Oid),
-        ("prosrc", routine.Name),
-    ]);
+    public static IEnumerable<Cells> Rows() => All.Select(CreateRow);
 
-    private static Routine Of(string name, PgForm form) => new(
-        0, name.ToLowerInvariant(), [.. form.Parameters.Select(EntryOf)], form.ResultOf is null ? EntryOf(form.Result) : Entry("record"), form);
+    private static Cells CreateRow(Routine routine)
+    {
+        var volatility = routine.Form is { IsVolatile: true } ? "v" : "s";
+        var variadicTypeOid = routine.Form is { IsVariadic: true } ? (long)routine.Parameters[^1].Oid : 0L;
+        return
+        [
+            ("oid", routine.Oid),
+            ("proname", routine.Name),
+            ("pronamespace", PgSchemas.OidOf(PgSchemas.Catalog)),
+            ("proowner", PgCatalog.OwnerOid),
+            ("prolang", TypeRows.InternalLanguage),
+            ("procost", 1d),
+            ("prokind", "f"),
+            ("proisstrict", routine.Form is not { AcceptsNull: true }),
+            ("proretset", routine.Form is { IsTable: true }),
+            ("provolatile", volatility),
+            ("proparallel", "s"),
+            ("provariadic", variadicTypeOid),
+            ("pronargs", routine.Parameters.Count),
+            ("proargtypes", routine.Parameters.Select(object? (type) => (long)type.Oid).ToList()),
+            ("prorettype", (long)routine.Result.Oid),
+            ("prosrc", routine.Name),
+        ];
+    }
+
+    private static Routine[] CreateAllRoutines()
+    {
+        var ioFunctions = PgOids.All.SelectMany(OfType).DistinctBy(routine => routine.Name);
+        var functionsWithoutOperators = PgFunctions.All.Forms
+            .Where(entry => entry.Name[0] is '_' or (>= 'A' and <= 'Z'))
+            .Select(entry => Of(entry.Name, entry.Form));
+        var routines = ioFunctions.Concat(functionsWithoutOperators);
+        return [.. routines.Select((routine, index) => routine with { Oid = FirstOid + index })];
+    }
+
+    private static Routine Of(string name, PgForm form)
+    {
+        var parameters = form.Parameters.Select(EntryOf).ToArray();
+        var result = form.ResultOf is null ? EntryOf(form.Result) : Entry("record");
+        return new Routine(Oid: 0, name.ToLowerInvariant(), parameters, result, form);
+    }
 
     private static PgTypeEntry EntryOf(SqlType type) => type is AnyType any ? Entry(any.Name) : PgOids.Of(type);
 
@@ -77,17 +112,23 @@ internal static class Routines
     private static IEnumerable<Routine> OfType(PgTypeEntry type)
     {
         var value = type.IsArray ? Entry("anyarray") : type;
-        PgTypeEntry[] more = type.IsArray ? [Entry("oid"), Entry("int4")] : [];
+        PgTypeEntry[] extraParameters = type.IsArray ? [Entry("oid"), Entry("int4")] : [];
         return
         [
-            new(0, NameOf(type, "in"), [Entry("cstring"), .. more], value, null), new(0, NameOf(type, "out"), [value], Entry("cstring"), null),
-            new(0, NameOf(type, "recv"), [Entry("internal"), .. more], value, null), new(0, NameOf(type, "send"), [value], Entry("bytea"), null),
+            new(0, NameOf(type, "in"), [Entry("cstring"), .. extraParameters], value, null),
+            new(0, NameOf(type, "out"), [value], Entry("cstring"), null),
+            new(0, NameOf(type, "recv"), [Entry("internal"), .. extraParameters], value, null),
+            new(0, NameOf(type, "send"), [value], Entry("bytea"), null),
         ];
     }
 
-    private static string NameOf(PgTypeEntry type, string suffix) =>
-        type.IsArray ? $"array_{suffix}"
-        : type.Category is 'B' or 'S' or 'A' or 'X' || (type.Category == 'N' && type.Name != "numeric") || type.Name is "bytea" or "char" or "xid"
-            ? type.Name + suffix
-        : $"{type.Name}_{suffix}";
+    /// <summary>PostgreSQL's names are irregular: it has <c>int4in</c>, but <c>numeric_in</c>.</summary>
+    private static string NameOf(PgTypeEntry type, string suffix) => type switch
+    {
+        { IsArray: true } => $"array_{suffix}",
+        { Category: 'B' or 'S' or 'A' or 'X' } => type.Name + suffix,
+        { Category: 'N', Name: not "numeric" } => type.Name + suffix,
+        { Name: "bytea" or "char" or "xid" } => type.Name + suffix,
+        _ => $"{type.Name}_{suffix}",
+    };
 }

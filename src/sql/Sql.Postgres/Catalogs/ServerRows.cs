@@ -24,7 +24,12 @@ internal static class ServerRows
         "pg_roles" or "pg_authid" => catalog.Roles.Select(role => Role(role.Oid, role.Name, role.Name == catalog.Session.User)),
         "pg_user" or "pg_shadow" => catalog.Roles.Select(Cells (role) =>
         [
-            ("usename", role.Name), ("usesysid", role.Oid), ("usecreatedb", false), ("usesuper", false), ("userepl", false), ("usebypassrls", false),
+            ("usename", role.Name),
+            ("usesysid", role.Oid),
+            ("usecreatedb", false),
+            ("usesuper", false),
+            ("userepl", false),
+            ("usebypassrls", false),
         ]),
         "pg_stat_database" or "pg_stat_database_conflicts" => [[("datid", PgCatalog.DatabaseOid), ("datname", catalog.Session.Database)]],
         "pg_timezone_abbrevs" => PgZones.Abbreviations.Select(Cells (zone) =>
@@ -38,31 +43,53 @@ internal static class ServerRows
     private static Cells Schema(PgCatalog catalog, long oid, string name)
     {
         var owner = name == PgSchemas.Public && catalog.IsDump ? Dumps.SchemaOwner.Oid : PgCatalog.OwnerOid;
-        List<object?> rights = [AclItems.Of(catalog, owner, "UC", owner), AclItems.Of(catalog, 0, "U", owner)];
-        return [("oid", oid), ("nspname", name), ("nspowner", owner), ("nspacl", name == PgSchemas.Public ? rights : null)];
+        List<object?> acl = [AclItems.Of(catalog, owner, "UC", owner), AclItems.Of(catalog, 0, "U", owner)];
+        return [("oid", oid), ("nspname", name), ("nspowner", owner), ("nspacl", name == PgSchemas.Public ? acl : null)];
     }
 
     private static Cells Database(PgCatalog catalog) =>
     [
-        ("oid", PgCatalog.DatabaseOid), ("datname", catalog.Session.Database), ("datdba", PgCatalog.OwnerOid), ("encoding", Utf8),
-        ("datlocprovider", "c"), ("datallowconn", true), ("datconnlimit", -1), ("dattablespace", Tablespace), ("datcollate", "C"), ("datctype", "C"),
+        ("oid", PgCatalog.DatabaseOid),
+        ("datname", catalog.Session.Database),
+        ("datdba", PgCatalog.OwnerOid),
+        ("encoding", Utf8),
+        ("datlocprovider", "c"),
+        ("datallowconn", true),
+        ("datconnlimit", -1),
+        ("dattablespace", Tablespace),
+        ("datcollate", "C"),
+        ("datctype", "C"),
     ];
 
     private static Cells Collation(long oid, string name, string provider) =>
     [
-        ("oid", oid), ("collname", name), ("collnamespace", PgSchemas.OidOf(PgSchemas.Catalog)), ("collowner", PgCatalog.OwnerOid),
-        ("collprovider", provider), ("collisdeterministic", true), ("collencoding", -1),
+        ("oid", oid),
+        ("collname", name),
+        ("collnamespace", PgSchemas.OidOf(PgSchemas.Catalog)),
+        ("collowner", PgCatalog.OwnerOid),
+        ("collprovider", provider),
+        ("collisdeterministic", true),
+        ("collencoding", -1),
     ];
 
     private static Cells Role(long oid, string name, bool canLogIn) =>
     [
-        ("oid", oid), ("rolname", name), ("rolsuper", false), ("rolinherit", true), ("rolcreaterole", false), ("rolcreatedb", false),
-        ("rolcanlogin", canLogIn), ("rolreplication", false), ("rolconnlimit", -1), ("rolbypassrls", false),
+        ("oid", oid),
+        ("rolname", name),
+        ("rolsuper", false),
+        ("rolinherit", true),
+        ("rolcreaterole", false),
+        ("rolcreatedb", false),
+        ("rolcanlogin", canLogIn),
+        ("rolreplication", false),
+        ("rolconnlimit", -1),
+        ("rolbypassrls", false),
     ];
 
     private static Cells Zone(TimeZoneInfo zone, DateTimeOffset now) =>
     [
-        ("name", zone.Id), ("utc_offset", new Interval(0, 0, zone.GetUtcOffset(now).Ticks / TimeSpan.TicksPerMicrosecond)),
+        ("name", zone.Id),
+        ("utc_offset", new Interval(0, 0, zone.GetUtcOffset(now).Ticks / TimeSpan.TicksPerMicrosecond)),
         ("is_dst", zone.IsDaylightSavingTime(now)),
     ];
 }

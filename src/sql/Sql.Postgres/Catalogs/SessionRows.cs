@@ -12,13 +12,18 @@ internal static class SessionRows
         "pg_stat_gssapi" => [[("pid", catalog.Session.ProcessId), ("gss_authenticated", false), ("encrypted", false)]],
         "pg_prepared_statements" => catalog.Session.Statements.Select(Cells (statement) =>
         [
-            ("name", statement.Name), ("statement", statement.Text), ("parameter_types", OidsOf(statement.Parameters)),
+            ("name", statement.Name),
+            ("statement", statement.Text),
+            ("parameter_types", OidsOf(statement.Parameters)),
             ("result_types", statement.Results is null ? null : OidsOf(statement.Results)),
             ("from_sql", statement.Text.StartsWith("PREPARE", StringComparison.OrdinalIgnoreCase)),
         ]),
         "pg_cursors" => catalog.Session.Cursors.Select(Cells (cursor) =>
         [
-            ("name", cursor.Name), ("statement", cursor.Text), ("is_holdable", cursor.IsHeld), ("is_binary", cursor.IsBinary),
+            ("name", cursor.Name),
+            ("statement", cursor.Text),
+            ("is_holdable", cursor.IsHeld),
+            ("is_binary", cursor.IsBinary),
             ("is_scrollable", false),
         ]),
         _ => [],
@@ -30,19 +35,42 @@ internal static class SessionRows
     {
         var value = session.Setting(name);
         var info = session.Describe(name);
+        var context = info is { IsFixed: true } ? "internal" : "user";
+        var type = info is { IsFlag: true } ? "bool" : "string";
+        var source = "default";
+        if (value != info?.Initial)
+        {
+            source = "session";
+        }
+        else if (value != info?.Default)
+        {
+            source = "client";
+        }
+
         return
         [
-            ("name", name), ("setting", value), ("context", info is { IsFixed: true } ? "internal" : "user"),
-            ("vartype", info is { IsFlag: true } ? "bool" : "string"), ("boot_val", info?.Default), ("reset_val", info?.Initial),
-            ("source", value != info?.Initial ? "session" : value != info?.Default ? "client" : "default"), ("pending_restart", false),
+            ("name", name),
+            ("setting", value),
+            ("context", context),
+            ("vartype", type),
+            ("boot_val", info?.Default),
+            ("reset_val", info?.Initial),
+            ("source", source),
+            ("pending_restart", false),
         ];
     }
 
     private static Cells Activity(PgCatalog catalog) =>
     [
-        ("datid", PgCatalog.DatabaseOid), ("datname", catalog.Session.Database), ("pid", catalog.Session.ProcessId),
-        ("usesysid", catalog.Roles[^1].Oid), ("usename", catalog.Session.User), ("application_name", catalog.Session.Setting("application_name")),
-        ("xact_start", catalog.Session.TransactionStart.ToUnixTimeMilliseconds()), ("state", "active"), ("query", catalog.Session.Query),
+        ("datid", PgCatalog.DatabaseOid),
+        ("datname", catalog.Session.Database),
+        ("pid", catalog.Session.ProcessId),
+        ("usesysid", catalog.Roles[^1].Oid),
+        ("usename", catalog.Session.User),
+        ("application_name", catalog.Session.Setting("application_name")),
+        ("xact_start", catalog.Session.TransactionStart.ToUnixTimeMilliseconds()),
+        ("state", "active"),
+        ("query", catalog.Session.Query),
         ("backend_type", "client backend"),
     ];
 }

@@ -11,16 +11,16 @@ internal sealed class SystemRows(PgCatalog catalog, SystemTable table)
     /// <param name="value">Gives a value of the column's type.</param>
     public void Narrow(string column, Func<object?> value)
     {
-        Func<CatalogRelation, object>? of = column switch
+        Func<CatalogRelation, object>? getColumnValue = column switch
         {
             "attrelid" => relation => relation.Oid,
             "table_schema" => relation => relation.Schema,
             "table_name" => relation => relation.Name,
             _ => null,
         };
-        if (of is not null)
+        if (getColumnValue is not null)
         {
-            _conditions.Add(relation => of(relation).Equals(value()));
+            _conditions.Add(relation => getColumnValue(relation).Equals(value()));
         }
     }
 
@@ -74,6 +74,9 @@ internal sealed class SystemRows(PgCatalog catalog, SystemTable table)
         _ => ServerRows.Of(name, catalog),
     };
 
-    private async Task<IReadOnlyList<CatalogRelation>> WantedAsync() =>
-        [.. (await catalog.ListAsync()).Where(relation => _conditions.TrueForAll(condition => condition(relation)))];
+    private async Task<IReadOnlyList<CatalogRelation>> WantedAsync()
+    {
+        var relations = await catalog.ListAsync();
+        return [.. relations.Where(relation => _conditions.TrueForAll(condition => condition(relation)))];
+    }
 }

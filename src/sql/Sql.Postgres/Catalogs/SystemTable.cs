@@ -5,19 +5,18 @@ namespace Milena.Sql.Postgres.Catalogs;
 /// <summary>A table of pg_catalog or information_schema, as SystemTables.txt defines it.</summary>
 internal sealed class SystemTable
 {
-    /// <summary>The number that PostgreSQL has for the transaction of a row that every transaction sees.</summary>
+    /// <summary>The transaction ID that PostgreSQL gives to rows that are visible to every transaction.</summary>
     private const long Frozen = 2;
 
     private readonly Dictionary<string, int> _positions;
     private readonly object?[] _defaults;
 
+    /// <param name="entry"><c>schema.name oid column:type …</c>, with <c>!</c> after a required column.</param>
     private SystemTable(string entry)
     {
         var words = entry.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         var name = words[0].Split('.');
-        var columns = words.Skip(2).Select(word => word.Split(':'))
-            .Select(parts => new CatalogColumn(parts[0], DefinitionFile.TypeOf(parts[1].TrimEnd('!'))) { IsRequired = parts[1][^1] == '!' })
-            .ToList();
+        var columns = words.Skip(2).Select(ParseColumn).ToList();
         Relation = new CatalogRelation(long.Parse(words[1], CultureInfo.InvariantCulture), name[0], name[1])
         {
             // PostgreSQL's own tables have required columns, and its views have none.
@@ -25,10 +24,17 @@ internal sealed class SystemTable
             Columns = columns,
         };
         _positions = columns.Index().ToDictionary(column => column.Item.Name, column => column.Index);
-        (CatalogColumn Column, object Value)[] hidden =
-            Relation.IsTable ? [(new("tableoid", PgTypes.Oid), Relation.Oid), (new("xmin", PgTypes.Xid), Frozen)] : [];
-        Columns = [.. columns, .. hidden.Select(item => item.Column)];
-        _defaults = [.. columns.Select(column => column.IsRequired ? DefaultOf(column.Type) : null), .. hidden.Select(item => item.Value)];
+        var defaults = columns.ConvertAll(column => column.IsRequired ? DefaultOf(column.Type) : null);
+        if (Relation.IsTable)
+        {
+            Columns = [.. columns, new("tableoid", PgTypes.Oid), new("xmin", PgTypes.Xid)];
+            _defaults = [.. defaults, Relation.Oid, Frozen];
+        }
+        else
+        {
+            Columns = columns;
+            _defaults = [.. defaults];
+        }
     }
 
     public static IReadOnlyDictionary<(string Schema, string Name), SystemTable> All { get; } =
@@ -52,6 +58,13 @@ internal sealed class SystemTable
         }
 
         return row;
+    }
+
+    private static CatalogColumn ParseColumn(string definition)
+    {
+        var parts = definition.Split(':');
+        var type = DefinitionFile.TypeOf(parts[1].TrimEnd('!'));
+        return new CatalogColumn(parts[0], type) { IsRequired = parts[1].EndsWith('!') };
     }
 
     private static object? DefaultOf(SqlType type) => PgOids.Of(type) switch

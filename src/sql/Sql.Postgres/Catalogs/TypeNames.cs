@@ -20,9 +20,24 @@ internal static class TypeNames
             text = text[..open].TrimEnd() + text[(close + 1)..];
         }
 
+        var byDisplayName = PgOids.All.FirstOrDefault(type => type.Shown.Equals(text, StringComparison.OrdinalIgnoreCase));
+        if (byDisplayName is not null)
+        {
+            return byDisplayName;
+        }
+
+        // Without quotes, char means character(n), not the one-byte type "char".
+        if (text.Equals("char", StringComparison.OrdinalIgnoreCase))
+        {
+            return PgOids.Find("bpchar");
+        }
+
         var name = PgSchemas.Split(text, '.')[^1];
-        return PgOids.All.FirstOrDefault(type => type.Shown.Equals(text, StringComparison.OrdinalIgnoreCase))
-            ?? (text.Equals("char", StringComparison.OrdinalIgnoreCase) ? PgOids.Find("bpchar") : PgOids.Find(name))
-            ?? (PgTypes.Find(name) is { } other ? PgOids.Of(other) : null);
+        if (PgOids.Find(name) is { } byCatalogName)
+        {
+            return byCatalogName;
+        }
+
+        return PgTypes.Find(name) is { } byAlias ? PgOids.Of(byAlias) : null;
     }
 }

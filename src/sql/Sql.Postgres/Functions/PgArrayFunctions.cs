@@ -8,9 +8,9 @@ internal static class PgArrayFunctions
 {
     public static void AddTo(PgFunctions all)
     {
-        foreach (var (both, append, prepend) in new[] { ("||", "||", "||"), ("array_cat", "array_append", "array_prepend") })
+        foreach (var (concatenate, append, prepend) in new[] { ("||", "||", "||"), ("array_cat", "array_append", "array_prepend") })
         {
-            all.Define($"{both}(anyarray, anyarray) anyarray", (_, values) => Join((IList?)values[0], (IList?)values[1]), takesNull: true);
+            all.Define($"{concatenate}(anyarray, anyarray) anyarray", (_, values) => Join((IList?)values[0], (IList?)values[1]), takesNull: true);
             all.Define($"{append}(anyarray, anyelement) anyarray", (_, values) => Join((IList?)values[0], values[1..]), takesNull: true);
             all.Define($"{prepend}(anyelement, anyarray) anyarray", (_, values) => Join(values[..1], (IList?)values[1]), takesNull: true);
         }
@@ -29,7 +29,7 @@ internal static class PgArrayFunctions
         all.Define("array_position(anyarray, anyelement) int4", (call, values) => Positions(call, values)?.FirstOrDefault(), takesNull: true);
         all.Define(
             "array_position(anyarray, anyelement, int4) int4",
-            (call, values) => Positions(call, values)?.FirstOrDefault(at => (int)at! >= (int?)values[2]),
+            (call, values) => Positions(call, values)?.FirstOrDefault(at => values[2] is int start && (int)at! >= start),
             takesNull: true);
         all.Define("array_positions(anyarray, anyelement) int4[]", (call, values) => Positions(call, values)?.ToList(), takesNull: true);
         all.Define(
@@ -49,14 +49,19 @@ internal static class PgArrayFunctions
     private static List<object?>? Join(IList? left, IList? right)
     {
         PgText.CheckLength((long)(left?.Count ?? 0) + (right?.Count ?? 0));
-        return left is null && right is null ? null : [.. ItemsOf(left) ?? [], .. ItemsOf(right) ?? []];
+        if (left is null && right is null)
+        {
+            return null;
+        }
+
+        return [.. ItemsOf(left) ?? [], .. ItemsOf(right) ?? []];
     }
 
     /// <summary>For each wanted value, whether it is among the items. A null is found nowhere.</summary>
     private static IEnumerable<bool> Found(IList wanted, IList items)
     {
-        var known = items.Cast<object?>().Select(item => new SqlKey([item])).ToHashSet();
-        return wanted.Cast<object?>().Select(item => item is not null && known.Contains(new SqlKey([item])));
+        var itemSet = items.Cast<object?>().Select(item => new SqlKey([item])).ToHashSet();
+        return wanted.Cast<object?>().Select(item => item is not null && itemSet.Contains(new SqlKey([item])));
     }
 
     private static IEnumerable<object?>? Positions(PgCall call, object?[] values) => ItemsOf(values[0])?.Index()

@@ -28,8 +28,19 @@ internal sealed record PgForm(SqlType[] Parameters, bool IsVariadic, SqlType Res
 /// </remarks>
 internal sealed class PgFunctions
 {
-    private static readonly SqlType Any = new AnyType("any"), Single = new AnyType("anynonarray");
-    private static readonly SqlType Element = new AnyType("anyelement"), Elements = new AnyType("anyarray");
+    // What an argument adds to the cost of an overload. An exact match costs nothing.
+    private const int PolymorphicCost = 20;
+    private const int LiteralAsTextCost = 25;
+    private const int LiteralAsNameCost = 30;
+    private const int LiteralAsPreferredTypeCost = 50;
+    private const int LiteralAsOtherTypeCost = 55;
+    private const int CastToPreferredTypeCost = 1000;
+    private const int CastToOtherTypeCost = 1010;
+
+    private static readonly SqlType Any = new AnyType("any");
+    private static readonly SqlType Single = new AnyType("anynonarray");
+    private static readonly SqlType Element = new AnyType("anyelement");
+    private static readonly SqlType Elements = new AnyType("anyarray");
 
     private static readonly Lazy<PgFunctions> Instance = new(Create);
 
@@ -59,19 +70,24 @@ internal sealed class PgFunctions
         var returns = signature[(close + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries);
         if (returns[^1].Contains(':', StringComparison.Ordinal))
         {
-            var row = new StructType(
-                [.. returns.Where(word => word != "setof").Select(field => field.Split(':')).Select(parts => (parts[0], TypeOf(parts[1])))]);
+            var fields = returns.Where(word => word != "setof").Select(field => field.Split(':'));
+            var row = new StructType([.. fields.Select(parts => (parts[0], TypeOf(parts[1])))]);
             result = _ => row;
         }
 
+        var typeNames = parameters.TrimEnd('.').Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         var form = new PgForm(
-            [.. parameters.TrimEnd('.').Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Select(TypeOf)],
-            parameters.EndsWith('.'),
-            result is null ? TypeOf(returns[^1]) : Any,
-            returns is ["setof", ..],
+            Parameters: [.. typeNames.Select(TypeOf)],
+            IsVariadic: parameters.EndsWith('.'),
+            Result: result is null ? TypeOf(returns[^1]) : Any,
+            IsTable: returns is ["setof", ..],
             body)
         { AcceptsNull = takesNull, IsVolatile = isVolatile, ResultOf = result };
-        foreach (var name in char.IsAsciiLetter(signature[0]) ? signature[..open].ToUpperInvariant().Split('|') : [signature[..open]])
+
+        // In an operator, "|" is part of the name.
+        var isOperator = !char.IsAsciiLetter(signature[0]);
+        var names = isOperator ? [signature[..open]] : signature[..open].ToUpperInvariant().Split('|');
+        foreach (var name in names)
         {
             _byName[name] = [.. _byName.GetValueOrDefault(name) ?? [], form];
         }
@@ -94,12 +110,13 @@ internal sealed class PgFunctions
     public (PgForm Form, SqlType[] Parameters, SqlType Result)? Find(string name, SqlType?[] arguments)
     {
         // An untyped operand of a binary operator prefers the type of the other operand.
-        var operandType = !char.IsAsciiLetter(name[0]) && arguments is [_, _] ? arguments[0] ?? arguments[1] : null;
+        var isBinaryOperator = !char.IsAsciiLetter(name[0]) && arguments.Length == 2;
+        var operandType = isBinaryOperator ? arguments[0] ?? arguments[1] : null;
         var best = default((PgForm, SqlType[], SqlType)?);
         var lowestCost = int.MaxValue;
         foreach (var form in _byName.GetValueOrDefault(name) ?? [])
         {
-            if (form.IsVariadic ? arguments.Length < form.Parameters.Length - 1 : arguments.Length != form.Parameters.Length)
+            if (!AcceptsArgumentCount(form, arguments.Length))
             {
                 continue;
             }
@@ -110,16 +127,11 @@ internal sealed class PgFunctions
                 continue;
             }
 
-            SqlType Bound(SqlType type, SqlType? given) =>
-                type == Any || type == Single ? given ?? SqlType.String
-                    : type == Element ? element
-                    : type == Elements ? new ArrayType(element)
-                    : type;
-            var types = declared.Zip(arguments, Bound).ToArray();
-            var costs = types.Select((type, index) => CostOf(arguments[index], type, operandType) + (declared[index] is AnyType ? 20 : 0)).ToList();
-            if (!costs.Contains(null) && costs.Sum() is { } cost && cost < lowestCost)
+            var types = declared.Zip(arguments, (type, argument) => ResolvePolymorphicType(type, argument, element)).ToArray();
+            if (GetOverloadCost(arguments, declared, types, operandType) is { } cost && cost < lowestCost)
             {
-                best = (form, types, form.ResultOf?.Invoke(types) ?? Bound(form.Result, null));
+                var resultType = form.ResultOf?.Invoke(types) ?? ResolvePolymorphicType(form.Result, argument: null, element);
+                best = (form, types, resultType);
                 lowestCost = cost;
             }
         }
@@ -163,6 +175,24 @@ internal sealed class PgFunctions
         _ => PgTypes.Find(name) ?? throw new InvalidOperationException($"A signature has the unknown type {name}."),
     };
 
+    private static bool AcceptsArgumentCount(PgForm form, int count) =>
+        form.IsVariadic ? count >= form.Parameters.Length - 1 : count == form.Parameters.Length;
+
+    private static SqlType ResolvePolymorphicType(SqlType declared, SqlType? argument, SqlType element)
+    {
+        if (declared == Any || declared == Single)
+        {
+            return argument ?? SqlType.String;
+        }
+
+        if (declared == Element)
+        {
+            return element;
+        }
+
+        return declared == Elements ? new ArrayType(element) : declared;
+    }
+
     /// <summary>The type that <c>anyelement</c> stands for in a call; null if the arguments agree on none.</summary>
     private static SqlType? ElementOf(SqlType[] parameters, SqlType?[] arguments)
     {
@@ -174,7 +204,8 @@ internal sealed class PgFunctions
                 return null;
             }
 
-            if (argument is null || (parameter != Element && parameter != Elements))
+            var usesElementType = parameter == Element || parameter == Elements;
+            if (argument is null || !usesElementType)
             {
                 continue;
             }
@@ -190,20 +221,65 @@ internal sealed class PgFunctions
         return element is DecimalType ? PgTypes.Numeric : element ?? SqlType.String;
     }
 
+    /// <returns>Null if any argument needs an explicit cast.</returns>
+    private static int? GetOverloadCost(SqlType?[] arguments, SqlType[] declared, SqlType[] resolved, SqlType? operandType)
+    {
+        var total = 0;
+        for (var i = 0; i < arguments.Length; i++)
+        {
+            if (CostOf(arguments[i], resolved[i], operandType) is not { } cost)
+            {
+                return null;
+            }
+
+            total += cost;
+            if (declared[i] is AnyType)
+            {
+                total += PolymorphicCost;
+            }
+        }
+
+        return total;
+    }
+
     /// <summary>As in PostgreSQL, a cast prefers the widest type of a kind, and a literal prefers text.</summary>
-    /// <returns>Null if the argument needs a cast that has to be written out.</returns>
+    /// <returns>Null if the argument needs an explicit cast.</returns>
     private static int? CostOf(SqlType? argument, SqlType parameter, SqlType? operandType)
     {
-        var isPreferred = parameter == SqlType.String || parameter == SqlType.Double || parameter == PgTypes.TimestampTz || parameter == PgTypes.Oid;
-        return argument switch
+        if (argument is null)
         {
-            null when parameter == operandType => 0,
-            null when parameter == SqlType.String => 25,
-            null when parameter == PgTypes.Name => 30,
-            null => isPreferred ? 50 : 55,
-            _ when argument == parameter || (argument is DecimalType && parameter is DecimalType) => 0,
-            _ when PgCasts.IsImplicit(argument, parameter) => isPreferred ? 1000 : 1010 + PgTypes.RankOf(parameter),
-            _ => null,
-        };
+            return parameter == operandType ? 0 : GetLiteralCost(parameter);
+        }
+
+        var areBothDecimals = argument is DecimalType && parameter is DecimalType;
+        if (argument == parameter || areBothDecimals)
+        {
+            return 0;
+        }
+
+        if (!PgCasts.IsImplicit(argument, parameter))
+        {
+            return null;
+        }
+
+        return IsPreferredType(parameter) ? CastToPreferredTypeCost : CastToOtherTypeCost + PgTypes.RankOf(parameter);
     }
+
+    private static int GetLiteralCost(SqlType parameter)
+    {
+        if (parameter == SqlType.String)
+        {
+            return LiteralAsTextCost;
+        }
+
+        if (parameter == PgTypes.Name)
+        {
+            return LiteralAsNameCost;
+        }
+
+        return IsPreferredType(parameter) ? LiteralAsPreferredTypeCost : LiteralAsOtherTypeCost;
+    }
+
+    private static bool IsPreferredType(SqlType type) =>
+        type == SqlType.String || type == SqlType.Double || type == PgTypes.TimestampTz || type == PgTypes.Oid;
 }

@@ -18,12 +18,17 @@ internal static partial class PgInputFunctions
         all.Add("pg_options_to_table(text[]) setof option_name:text option_value:text", (List<object?> options) =>
             options.OfType<string>().Select(option => option.Split('=', 2))
                 .Select(object? (parts) => new object?[] { parts[0], parts.ElementAtOrDefault(1) }));
-        all.Define(
-            "pg_collation_for(any) text",
-            (call, _) => PgTypes.IsText(PgTypes.ItemOf(call.Types[0]) ?? call.Types[0])
-                ? "\"default\""
-                : throw SqlError.Of(SqlError.DatatypeMismatch, $"the type {PgTypes.Display(call.Types[0])} has no collation"),
-            takesNull: true);
+        all.Define("pg_collation_for(any) text", (call, _) => GetCollationName(call.Types[0]), takesNull: true);
+    }
+
+    private static string GetCollationName(SqlType type)
+    {
+        if (!PgTypes.IsText(PgTypes.ItemOf(type) ?? type))
+        {
+            throw SqlError.Of(SqlError.DatatypeMismatch, $"the type {PgTypes.Display(type)} has no collation");
+        }
+
+        return "\"default\"";
     }
 
     private static SqlException? ErrorOf(PgCall call, object?[] values)
@@ -33,12 +38,16 @@ internal static partial class PgInputFunctions
         try
         {
             PgText.ParseConstant(text, type, call.Context);
-            return PgTypes.IsText(type) && text.TrimEnd(' ').EnumerateRunes().Count() > length
-                ? SqlError.Of("22001", $"the text has more than {length} characters")
-                : null;
+            if (PgTypes.IsText(type) && text.TrimEnd(' ').EnumerateRunes().Count() > length)
+            {
+                return SqlError.Of("22001", $"the text has more than {length} characters");
+            }
+
+            return null;
         }
         catch (SqlException e) when (e.State is ['2', '2', ..] or ['4', '2', ..] or SqlError.InvalidSchemaName)
         {
+            // SQLSTATE class 22 is invalid data, and class 42 a syntax error or an unknown name.
             return e;
         }
         catch (Exception e) when (PgErrors.IsValueError(e))

@@ -9,8 +9,8 @@ internal static class PgJsonFunctions
 {
     public static void AddTo(PgFunctions all)
     {
-        AddTo(all, "jsonb", isBinary: true);
-        AddTo(all, "json", isBinary: false);
+        AddSharedFunctions(all, "jsonb", isBinary: true);
+        AddSharedFunctions(all, "json", isBinary: false);
         all.Define("row_to_json|array_to_json(any) json", (call, values) => PgJson.Of(values[0], call.Types[0], call.Context, isBinary: false));
         all.Add("@>(jsonb, jsonb) bool", (string whole, string part) => Contains(PgJson.Parse(whole), PgJson.Parse(part), isTop: true));
         all.Add("<@(jsonb, jsonb) bool", (string part, string whole) => Contains(PgJson.Parse(whole), PgJson.Parse(part), isTop: true));
@@ -23,19 +23,13 @@ internal static class PgJsonFunctions
             PgText.CheckLength((long)left.Length + right.Length);
             return Join(PgJson.Parse(left), PgJson.Parse(right));
         });
-        all.Add("-(jsonb, text) jsonb", (string json, string key) => PgJson.Parse(json) is { ValueKind: JsonValueKind.Object } value
-            ? ObjectOf(PgJson.FieldsOf(value).Where(field => field.Name != key))
-            : PgJson.Array(ItemsOf(json).Select(item => item.GetRawText()).Where(item => item != PgJson.Quoted(key)), isBinary: true));
-        all.Add("-(jsonb, int4) jsonb", (string json, int index) =>
-        {
-            var items = ItemsOf(json).Select(item => item.GetRawText()).ToList();
-            return PgJson.Array(items.Where((_, at) => at != (index < 0 ? items.Count + index : index)), isBinary: true);
-        });
+        all.Add<string, string>("-(jsonb, text) jsonb", RemoveKey);
+        all.Add<string, int>("-(jsonb, int4) jsonb", RemoveItem);
         all.Add("jsonb_strip_nulls(jsonb) jsonb", (string json) => WithoutNulls(PgJson.Parse(json)));
         all.Add("jsonb_pretty(jsonb) text", (string json) => Pretty(PgJson.Parse(json), "\n"));
     }
 
-    private static void AddTo(PgFunctions all, string type, bool isBinary)
+    private static void AddSharedFunctions(PgFunctions all, string type, bool isBinary)
     {
         var readers = new (string Arrow, string Suffix, SqlType Result, Func<JsonElement, string?> Read)[]
         {
@@ -45,11 +39,11 @@ internal static class PgJsonFunctions
         foreach (var (arrow, suffix, resultType, read) in readers)
         {
             var result = PgTypes.NameOf(resultType);
-            string? Read(JsonElement? found) => found is { } value ? read(value) : null;
-            all.Add($"-{arrow}({type}, text) {result}", (string json, string key) => Read(Field(PgJson.Parse(json), key)));
-            all.Add($"-{arrow}({type}, int4) {result}", (string json, int index) => Read(Item(PgJson.Parse(json), index)));
-            all.Add($"#{arrow}({type}, text[]) {result}", (string json, IList path) => Read(Follow(json, path)));
-            all.Define($"{type}_extract_path{suffix}({type}, text...) {result}", (_, values) => Read(Follow((string)values[0]!, values[1..])));
+            string? ReadIfFound(JsonElement? found) => found is { } value ? read(value) : null;
+            all.Add($"-{arrow}({type}, text) {result}", (string json, string key) => ReadIfFound(Field(PgJson.Parse(json), key)));
+            all.Add($"-{arrow}({type}, int4) {result}", (string json, int index) => ReadIfFound(Item(PgJson.Parse(json), index)));
+            all.Add($"#{arrow}({type}, text[]) {result}", (string json, IList path) => ReadIfFound(Follow(json, path)));
+            all.Define($"{type}_extract_path{suffix}({type}, text...) {result}", (_, values) => ReadIfFound(Follow((string)values[0]!, values[1..])));
             all.Add($"{type}_array_elements{suffix}({type}) setof {result}", (string json) =>
                 ItemsOf(json).Select(object? (item) => read(item)).ToList());
             all.Define(
@@ -66,12 +60,33 @@ internal static class PgJsonFunctions
             var kind => kind.ToString().ToLowerInvariant(),
         });
         all.Define($"to_{type}(any) {type}", (call, values) => PgJson.Of(values[0], call.Types[0], call.Context, isBinary));
-        all.Define(
-            $"{type}_build_array(any...) {type}",
-            (call, values) =>
-                $"[{PgTextFunctions.Join(", ", [.. values.Select((value, at) => PgJson.Of(value, call.Types[at], call.Context, isBinary))])}]",
-            takesNull: true);
+        all.Define($"{type}_build_array(any...) {type}", (call, values) => BuildArray(call, values, isBinary), takesNull: true);
         all.Define($"{type}_build_object(any...) {type}", (call, values) => Build(call, values, isBinary), takesNull: true);
+    }
+
+    /// <summary>Removes a field from an object, or the equal strings from an array.</summary>
+    private static string RemoveKey(string json, string key)
+    {
+        if (PgJson.Parse(json) is { ValueKind: JsonValueKind.Object } value)
+        {
+            return ObjectOf(PgJson.FieldsOf(value).Where(field => field.Name != key));
+        }
+
+        var items = ItemsOf(json).Select(item => item.GetRawText());
+        return PgJson.Array(items.Where(item => item != PgJson.Quoted(key)), isBinary: true);
+    }
+
+    private static string RemoveItem(string json, int index)
+    {
+        var items = ItemsOf(json).Select(item => item.GetRawText()).ToList();
+        var indexFromStart = index < 0 ? items.Count + index : index;
+        return PgJson.Array(items.Where((_, at) => at != indexFromStart), isBinary: true);
+    }
+
+    private static string BuildArray(PgCall call, object?[] values, bool isBinary)
+    {
+        var items = values.Select((value, index) => PgJson.Of(value, call.Types[index], call.Context, isBinary));
+        return $"[{PgTextFunctions.Join(", ", [.. items])}]";
     }
 
     private static string Build(PgCall call, object?[] values, bool isBinary)
@@ -81,33 +96,68 @@ internal static class PgJsonFunctions
             throw SqlError.Of(SqlError.InvalidParameterValue, "the arguments are pairs of a key and a value, and the last key has no value");
         }
 
-        var fields = Enumerable.Range(0, values.Length / 2).Select(pair => (
-            Name: values[2 * pair] switch
+        var fields = new List<(string Name, string Value)>(values.Length / 2);
+        for (var i = 0; i < values.Length; i += 2)
+        {
+            var name = values[i] switch
             {
                 null => throw SqlError.Of(SqlError.InvalidParameterValue, "object keys must not be null"),
-                bool flag => flag ? "true" : "false",
-                var key => PgText.Format(key, call.Types[2 * pair], call.Context),
-            },
-            Value: PgJson.Of(values[(2 * pair) + 1], call.Types[(2 * pair) + 1], call.Context, isBinary))).ToList();
+                true => "true",
+                false => "false",
+                var key => PgText.Format(key, call.Types[i], call.Context),
+            };
+            fields.Add((name, PgJson.Of(values[i + 1], call.Types[i + 1], call.Context, isBinary)));
+        }
+
         PgText.CheckLength(fields.Sum(field => (long)field.Name.Length + field.Value.Length));
-        return isBinary
-            ? PgJson.Object(fields, isBinary)
-            : $"{{{string.Join(", ", fields.Select(field => $"{PgJson.Quoted(field.Name)} : {field.Value}"))}}}";
+        if (isBinary)
+        {
+            return PgJson.Object(fields, isBinary);
+        }
+
+        var members = fields.Select(field => $"{PgJson.Quoted(field.Name)} : {field.Value}");
+        return $"{{{string.Join(", ", members)}}}";
     }
 
     private static JsonElement? Field(JsonElement value, string key) =>
         value.ValueKind == JsonValueKind.Object && value.TryGetProperty(key, out var field) ? field : null;
 
     /// <summary>Counts from 0, and from the end where the index is negative.</summary>
-    private static JsonElement? Item(JsonElement value, int index) =>
-        value.ValueKind == JsonValueKind.Array && value.GetArrayLength() is var count && index < count && index >= -count
-            ? value[index < 0 ? count + index : index]
-            : null;
+    private static JsonElement? Item(JsonElement value, int index)
+    {
+        if (value.ValueKind != JsonValueKind.Array)
+        {
+            return null;
+        }
 
-    private static JsonElement? Follow(string json, IList path) => path.Cast<string?>().Aggregate(
-        (JsonElement?)PgJson.Parse(json),
-        (found, step) => found is not { } value || step is null ? null
-            : Field(value, step) ?? (int.TryParse(step, CultureInfo.InvariantCulture, out var index) ? Item(value, index) : null));
+        var count = value.GetArrayLength();
+        if (index >= count || index < -count)
+        {
+            return null;
+        }
+
+        return value[index < 0 ? count + index : index];
+    }
+
+    private static JsonElement? Follow(string json, IList path)
+    {
+        JsonElement? current = PgJson.Parse(json);
+        foreach (string? step in path)
+        {
+            if (current is not { } parent || step is null)
+            {
+                return null;
+            }
+
+            current = Field(parent, step);
+            if (current is null && int.TryParse(step, CultureInfo.InvariantCulture, out var index))
+            {
+                current = Item(parent, index);
+            }
+        }
+
+        return current;
+    }
 
     private static IEnumerable<JsonElement> ItemsOf(string json)
     {
@@ -135,20 +185,28 @@ internal static class PgJsonFunctions
     private static HashSet<string> KeysOf(string json)
     {
         var value = PgJson.Parse(json);
-        return value.ValueKind == JsonValueKind.Object
-            ? [.. PgJson.FieldsOf(value).Select(field => field.Name)]
-            : [.. AsItems(value).Where(item => item.ValueKind == JsonValueKind.String).Select(item => PgJson.TextOf(item)!)];
+        if (value.ValueKind == JsonValueKind.Object)
+        {
+            return [.. PgJson.FieldsOf(value).Select(field => field.Name)];
+        }
+
+        return [.. AsItems(value).Where(item => item.ValueKind == JsonValueKind.String).Select(item => PgJson.TextOf(item)!)];
     }
 
     private static string ObjectOf(IEnumerable<(string Name, JsonElement Value)> fields) =>
         PgJson.Object(fields.Select(field => (field.Name, field.Value.GetRawText())), isBinary: true);
 
-    private static string Join(JsonElement left, JsonElement right) =>
-        (left.ValueKind, right.ValueKind) is (JsonValueKind.Object, JsonValueKind.Object)
-            ? ObjectOf([.. PgJson.FieldsOf(left), .. PgJson.FieldsOf(right)])
-            : PgJson.Array(AsItems(left).Concat(AsItems(right)).Select(item => item.GetRawText()), isBinary: true);
+    private static string Join(JsonElement left, JsonElement right)
+    {
+        if (left.ValueKind == JsonValueKind.Object && right.ValueKind == JsonValueKind.Object)
+        {
+            return ObjectOf([.. PgJson.FieldsOf(left), .. PgJson.FieldsOf(right)]);
+        }
 
-    /// <param name="isTop">Whether these are the whole values. Only there, an array contains a simple value that is not in an array.</param>
+        return PgJson.Array(AsItems(left).Concat(AsItems(right)).Select(item => item.GetRawText()), isBinary: true);
+    }
+
+    /// <param name="isTop">Whether these are the top-level values. Only there can an array contain a bare scalar.</param>
     private static bool Contains(JsonElement whole, JsonElement part, bool isTop = false) => (whole.ValueKind, part.ValueKind) switch
     {
         (JsonValueKind.Object, JsonValueKind.Object) =>
@@ -173,12 +231,12 @@ internal static class PgJsonFunctions
     {
         var inner = line + "    ";
         CallGuard.Reserve((int)Growth.Usual * Sizes.Of(inner));
-        string Lines(IEnumerable<string> parts) => PgTextFunctions.Join(",", [.. parts.Select(part => inner + part)]) + line;
+        string JoinLines(IEnumerable<string> parts) => PgTextFunctions.Join(",", [.. parts.Select(part => inner + part)]) + line;
         return value.ValueKind switch
         {
             JsonValueKind.Object =>
-                $"{{{Lines(PgJson.FieldsOf(value).Select(field => $"{PgJson.Quoted(field.Name)}: {Pretty(field.Value, inner)}"))}}}",
-            JsonValueKind.Array => $"[{Lines(AsItems(value).Select(item => Pretty(item, inner)))}]",
+                $"{{{JoinLines(PgJson.FieldsOf(value).Select(field => $"{PgJson.Quoted(field.Name)}: {Pretty(field.Value, inner)}"))}}}",
+            JsonValueKind.Array => $"[{JoinLines(AsItems(value).Select(item => Pretty(item, inner)))}]",
             _ => value.GetRawText(),
         };
     }

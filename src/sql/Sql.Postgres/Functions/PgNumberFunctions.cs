@@ -31,41 +31,70 @@ internal static class PgNumberFunctions
     private static void AddIntegers(PgFunctions all, SqlType type, int bits)
     {
         var name = PgTypes.NameOf(type);
-        object Checked(Int128 number) =>
-            number >= long.MinValue && number <= long.MaxValue ? PgCasts.Integer((long)number, type) : throw PgCasts.OutOfRange(type);
-        void Unary(string sign, Func<Int128, Int128> map) => all.Add($"{sign}({name}) {name}", (object x) => Checked(map(PgCasts.Long(x))));
-        void Binary(string sign, string other, Func<long, long, Int128> map) =>
-            all.Add($"{sign}({name}, {other}) {name}", (object x, object y) => Checked(map(PgCasts.Long(x), PgCasts.Long(y))));
-        Unary("-", x => -x);
-        Unary("~", x => ~x);
-        Unary("@", Int128.Abs);
-        Unary("abs", Int128.Abs);
-        Binary("&", name, (x, y) => x & y);
-        Binary("|", name, (x, y) => x | y);
-        Binary("#", name, (x, y) => x ^ y);
-        // Bits that are shifted out are lost without an error.
-        Binary("<<", "int4", (x, y) => x << (int)(y & (Math.Max(bits, 32) - 1)) << (64 - bits) >> (64 - bits));
-        Binary(">>", "int4", (x, y) => x >> (int)(y & (Math.Max(bits, 32) - 1)));
-        Binary("gcd", name, (x, y) => (Int128)BigInteger.GreatestCommonDivisor(x, y));
-        Binary("lcm", name, (x, y) => x == 0 ? 0 : Int128.Abs((Int128)x * y) / (Int128)BigInteger.GreatestCommonDivisor(x, y));
+        object NarrowToType(Int128 number)
+        {
+            if (number < long.MinValue || number > long.MaxValue)
+            {
+                throw PgCasts.OutOfRange(type);
+            }
+
+            return PgCasts.Integer((long)number, type);
+        }
+
+        void AddUnary(string sign, Func<Int128, Int128> map) => all.Add($"{sign}({name}) {name}", (object x) => NarrowToType(map(PgCasts.Long(x))));
+        void AddBinary(string sign, string rightType, Func<long, long, Int128> map) =>
+            all.Add($"{sign}({name}, {rightType}) {name}", (object x, object y) => NarrowToType(map(PgCasts.Long(x), PgCasts.Long(y))));
+        AddUnary("-", x => -x);
+        AddUnary("~", x => ~x);
+        AddUnary("@", Int128.Abs);
+        AddUnary("abs", Int128.Abs);
+        AddBinary("&", name, (x, y) => x & y);
+        AddBinary("|", name, (x, y) => x | y);
+        AddBinary("#", name, (x, y) => x ^ y);
+
+        // Bits that are shifted out are lost without an error: shifting by the unused bits and back drops them.
+        var shiftMask = Math.Max(bits, 32) - 1;
+        var unusedBits = 64 - bits;
+        AddBinary("<<", "int4", (x, y) => x << (int)(y & shiftMask) << unusedBits >> unusedBits);
+        AddBinary(">>", "int4", (x, y) => x >> (int)(y & shiftMask));
+        AddBinary("gcd", name, (x, y) => (Int128)BigInteger.GreatestCommonDivisor(x, y));
+        AddBinary("lcm", name, (x, y) => x == 0 ? 0 : Int128.Abs((Int128)x * y) / (Int128)BigInteger.GreatestCommonDivisor(x, y));
     }
 
     private static void AddDoubles(PgFunctions all)
     {
         var functions = new (string Names, Func<double, double> Map)[]
         {
-            ("-", x => -x), ("@", Math.Abs), ("abs", Math.Abs), ("round", Math.Round), ("trunc", Math.Truncate), ("floor", Math.Floor),
-            ("ceil|ceiling", Math.Ceiling), ("sign", x => x > 0 ? 1 : x < 0 ? -1 : 0), ("sqrt", Root), ("|/", Root), ("cbrt", Math.Cbrt),
-            ("||/", Math.Cbrt), ("exp", Math.Exp), ("ln", x => Math.Log(Positive(x, x.CompareTo(0)))),
-            ("log|log10", x => Math.Log10(Positive(x, x.CompareTo(0)))), ("degrees", x => x / (Math.PI / 180)), ("radians", x => x * (Math.PI / 180)),
-            ("sin", Math.Sin), ("cos", Math.Cos), ("tan", Math.Tan), ("asin", Math.Asin), ("acos", Math.Acos), ("atan", Math.Atan),
-            ("sinh", Math.Sinh), ("cosh", Math.Cosh), ("tanh", Math.Tanh),
+            ("-", x => -x),
+            ("@", Math.Abs),
+            ("abs", Math.Abs),
+            ("round", Math.Round),
+            ("trunc", Math.Truncate),
+            ("floor", Math.Floor),
+            ("ceil|ceiling", Math.Ceiling),
+            ("sign", x => Math.Sign(x)),
+            ("sqrt", Root),
+            ("|/", Root),
+            ("cbrt", Math.Cbrt),
+            ("||/", Math.Cbrt),
+            ("exp", Math.Exp),
+            ("ln", x => Math.Log(Positive(x, x.CompareTo(0)))),
+            ("log|log10", x => Math.Log10(Positive(x, x.CompareTo(0)))),
+            ("degrees", x => x / (Math.PI / 180)),
+            ("radians", x => x * (Math.PI / 180)),
+            ("sin", Math.Sin),
+            ("cos", Math.Cos),
+            ("tan", Math.Tan),
+            ("asin", Math.Asin),
+            ("acos", Math.Acos),
+            ("atan", Math.Atan),
+            ("sinh", Math.Sinh),
+            ("cosh", Math.Cosh),
+            ("tanh", Math.Tanh),
         };
         foreach (var (names, map) in functions)
         {
-            all.Add($"{names}(float8) float8", (double x) => double.IsNaN(x) ? names == "sign" ? 0 : x
-                : map(x) is var result && !double.IsNaN(result) ? PgArithmetic.Checked(result, x)
-                : throw SqlError.Of(SqlError.NumericValueOutOfRange, "input is out of range"));
+            all.Add($"{names}(float8) float8", (double x) => ApplyDoubleFunction(names, map, x));
         }
 
         all.Add("-(float4) float4", (double x) => -x);
@@ -77,7 +106,8 @@ internal static class PgNumberFunctions
         {
             all.Add($"{name}(float8, float8) float8", (double x, double y) =>
             {
-                CheckPower(x < 0 ? -1 : x == 0 ? 0 : 1, y < 0, isWhole: !double.IsFinite(y) || double.IsInteger(y));
+                var sign = double.IsNaN(x) ? 1 : Math.Sign(x);
+                CheckPower(sign, isNegativePower: y < 0, isWhole: !double.IsFinite(y) || double.IsInteger(y));
                 return PgArithmetic.Checked(Math.Pow(x, y), x, y);
             });
             all.Add($"{name}(numeric, numeric) numeric", (object x, object y) =>
@@ -89,6 +119,22 @@ internal static class PgNumberFunctions
 
         all.Add("width_bucket(float8, float8, float8, int4) int4", (double x, double low, double high, int count) =>
             Bucket(PgNumbers.Of(Math.Clamp(x, double.MinValue, double.MaxValue), 17), PgNumbers.Of(low, 17), PgNumbers.Of(high, 17), count));
+    }
+
+    private static double ApplyDoubleFunction(string name, Func<double, double> function, double x)
+    {
+        if (double.IsNaN(x))
+        {
+            return name == "sign" ? 0 : x;
+        }
+
+        var result = function(x);
+        if (double.IsNaN(result))
+        {
+            throw SqlError.Of(SqlError.NumericValueOutOfRange, "input is out of range");
+        }
+
+        return PgArithmetic.Checked(result, x);
     }
 
     private static void AddNumerics(PgFunctions all)
@@ -106,34 +152,60 @@ internal static class PgNumberFunctions
         all.Add("div(numeric, numeric) numeric", (object x, object y) => PgNumbers.Quotient(x, y, 0, Rounding.TowardZero));
         all.Add("scale(numeric) int4", (object x) => PgNumbers.ScaleOf(x));
         all.Add("trim_scale(numeric) numeric", (object x) => PgNumbers.ScaleOf(x) > 0 ? Decimals.Parse(Decimals.TextOf(x, 0).TrimEnd('0')) : x);
-        all.Add("sqrt(numeric) numeric", (object x) => PgNumbers.SignOf(x) >= 0 ? PgPowers.Sqrt(x) : throw NoRoot());
+        all.Add<object>("sqrt(numeric) numeric", ComputeNumericSquareRoot);
         all.Add<object>("exp(numeric) numeric", PgPowers.Exp);
         all.Add("ln(numeric) numeric", (object x) => PgPowers.Ln(Positive(x, PgNumbers.SignOf(x))));
         all.Add("log|log10(numeric) numeric", (object x) => PgPowers.Log(10m, Positive(x, PgNumbers.SignOf(x))));
-        all.Add("log(numeric, numeric) numeric", (object root, object x) =>
-            PgPowers.Log(Positive(root, PgNumbers.SignOf(root)), Positive(x, PgNumbers.SignOf(x))));
+        all.Add("log(numeric, numeric) numeric", (object logBase, object x) =>
+            PgPowers.Log(Positive(logBase, PgNumbers.SignOf(logBase)), Positive(x, PgNumbers.SignOf(x))));
         all.Add("width_bucket(numeric, numeric, numeric, int4) int4", (object x, object low, object high, int count) => Bucket(x, low, high, count));
     }
 
     private static object Abs(object number) => PgNumbers.SignOf(number) < 0 ? Decimals.Negate(number) : number;
 
-    private static double Root(double number) => number >= 0 ? Math.Sqrt(number) : throw NoRoot();
+    private static double Root(double number)
+    {
+        if (number >= 0)
+        {
+            return Math.Sqrt(number);
+        }
+
+        throw NoRoot();
+    }
+
+    private static object ComputeNumericSquareRoot(object number)
+    {
+        if (PgNumbers.SignOf(number) >= 0)
+        {
+            return PgPowers.Sqrt(number);
+        }
+
+        throw NoRoot();
+    }
 
     private static SqlException NoRoot() => SqlError.Of(SqlError.InvalidArgumentForPower, "a number below zero has no square root");
 
-    private static T Positive<T>(T number, int sign) => sign > 0
-        ? number
-        : throw SqlError.Of(SqlError.InvalidArgumentForLogarithm, $"cannot take logarithm of {(sign == 0 ? "zero" : "a negative number")}");
+    private static T Positive<T>(T number, int sign)
+    {
+        if (sign <= 0)
+        {
+            var argument = sign == 0 ? "zero" : "a negative number";
+            throw SqlError.Of(SqlError.InvalidArgumentForLogarithm, $"cannot take logarithm of {argument}");
+        }
+
+        return number;
+    }
 
     private static void CheckPower(int sign, bool isNegativePower, bool isWhole)
     {
-        if ((sign == 0 && isNegativePower) || (sign < 0 && !isWhole))
+        if (sign == 0 && isNegativePower)
         {
-            throw SqlError.Of(
-                SqlError.InvalidArgumentForPower,
-                sign == 0
-                    ? "a negative power of zero divides by zero"
-                    : "a number below zero can only be raised to a whole power");
+            throw SqlError.Of(SqlError.InvalidArgumentForPower, "a negative power of zero divides by zero");
+        }
+
+        if (sign < 0 && !isWhole)
+        {
+            throw SqlError.Of(SqlError.InvalidArgumentForPower, "a number below zero can only be raised to a whole power");
         }
     }
 
@@ -144,8 +216,12 @@ internal static class PgNumberFunctions
             throw SqlError.Of("2201G", "width_bucket needs at least one bucket, and two different bounds");
         }
 
-        var before = PgNumbers.Quotient(PgNumbers.Multiply(PgNumbers.Subtract(value, low), count), PgNumbers.Subtract(high, low), 0, Rounding.Floor);
-        return (int)(BigInteger.Clamp(Decimals.Unscaled(before, 0), -1, count) + 1);
+        var scaledDistance = PgNumbers.Multiply(PgNumbers.Subtract(value, low), count);
+        var range = PgNumbers.Subtract(high, low);
+        var bucketIndex = PgNumbers.Quotient(scaledDistance, range, 0, Rounding.Floor);
+
+        // Buckets count from 1. Values outside the bounds get 0 or count + 1.
+        return (int)(BigInteger.Clamp(Decimals.Unscaled(bucketIndex, 0), -1, count) + 1);
     }
 
     /// <summary>Takes the next unit from 10,240 on, and rounds halves away from zero.</summary>
@@ -155,7 +231,8 @@ internal static class PgNumberFunctions
         var size = bytes;
         while (BigInteger.Abs(size) >= 10_240 && unit < SizeUnits.Length - 1)
         {
-            size = Decimals.Divide(bytes, BigInteger.One << (10 * ++unit), Rounding.HalfAway);
+            unit++;
+            size = Decimals.Divide(bytes, BigInteger.One << (10 * unit), Rounding.HalfAway);
         }
 
         return FormattableString.Invariant($"{size} {SizeUnits[unit]}");

@@ -10,63 +10,119 @@ internal static partial class PgNumberPattern
 {
     public static string Format(object number, string pattern)
     {
-        // Literal text gets a leading quote, which tells it from the keywords.
-        var parts = Part().Matches(pattern)
-            .Select(match => match.Groups["word"].Success ? match.Value.ToUpperInvariant() : $"\"{match.Value.Trim('"')}").ToList();
-        if (parts.Find(part => part is "EEEE" or "PR" or "PL" or "SG" or "RN" or "TH" or "V" or "L" or "B" or "C") is { } missing)
+        var parts = ParsePattern(pattern);
+
+        // FM ("fill mode") suppresses padding, wherever it stands.
+        var isPadded = !parts.Contains("FM");
+        parts.RemoveAll(part => part == "FM");
+        var point = parts.FindIndex(part => part is "." or "D");
+        if (point < 0)
         {
-            throw SqlError.Of(SqlError.FeatureNotSupported, $"\"{missing}\" is not supported in a pattern for numbers");
+            point = parts.Count;
         }
 
-        var isFilled = parts.RemoveAll(part => part == "FM") == 0;
-        var point = parts.FindIndex(part => part is "." or "D") is >= 0 and var found ? found : parts.Count;
         var integerPlaces = parts[..point].FindAll(IsDigit);
         var fractionPlaces = parts[point..].FindAll(IsDigit);
         var rounded = PgNumbers.Round(number, fractionPlaces.Count);
-        var digits = DigitsOf(Decimals.TextOf(rounded, fractionPlaces.Count).TrimStart('-'), integerPlaces, fractionPlaces, isFilled);
-        var blank = isFilled ? " " : "";
+        var magnitude = Decimals.TextOf(rounded, fractionPlaces.Count).TrimStart('-');
+        var digits = DigitsOf(magnitude, integerPlaces, fractionPlaces, isPadded);
+        var isNegative = PgNumbers.SignOf(rounded) < 0;
+        return RenderParts(parts, digits, isNegative, isPadded, hasFraction: fractionPlaces.Count > 0);
+    }
+
+    /// <returns>Keywords in upper case, and literal text with a leading quote that tells it from them.</returns>
+    private static List<string> ParsePattern(string pattern)
+    {
+        var parts = Part().Matches(pattern)
+            .Select(match => match.Groups["word"].Success ? match.Value.ToUpperInvariant() : $"\"{match.Value.Trim('"')}")
+            .ToList();
+        var unsupported = parts.Find(part => part is "EEEE" or "PR" or "PL" or "SG" or "RN" or "TH" or "V" or "L" or "B" or "C");
+        if (unsupported is not null)
+        {
+            throw SqlError.Of(SqlError.FeatureNotSupported, $"\"{unsupported}\" is not supported in a pattern for numbers");
+        }
+
+        return parts;
+    }
+
+    private static string RenderParts(List<string> parts, string digits, bool isNegative, bool isPadded, bool hasFraction)
+    {
+        var blank = isPadded ? " " : "";
+        var signIndex = parts.FindIndex(part => part is "S" or "MI");
+        var showsPlus = signIndex >= 0 && parts[signIndex] == "S";
+        var plus = showsPlus ? "+" : blank;
+        var sign = isNegative ? "-" : plus;
 
         // The sign goes directly before the first digit, unless the pattern gives it a fixed position.
-        var signAt = parts.FindIndex(part => part is "S" or "MI");
-        var plus = signAt >= 0 && parts[signAt] == "S" ? "+" : blank;
-        var sign = PgNumbers.SignOf(rounded) < 0 ? "-" : plus;
-        var isSignFloating = signAt < 0 || (parts[signAt] == "S" && signAt < parts.FindIndex(IsDigit));
+        var hasLeadingS = showsPlus && signIndex < parts.FindIndex(IsDigit);
+        var isSignFloating = signIndex < 0 || hasLeadingS;
         var result = new StringBuilder();
-        var next = 0;
-        var hasBegun = false;
+        var nextDigit = 0;
+        var hasNumberBegun = false;
         foreach (var part in parts)
         {
+            // Null leaves the place blank.
             var text = part switch
             {
-                "9" or "0" => digits[next++] switch { ' ' => null, var digit => $"{digit}" },
-                "." or "D" => fractionPlaces.Count > 0 ? "." : "",
-                "," or "G" => hasBegun ? "," : null,
+                "9" or "0" => FormatDigit(digits[nextDigit++]),
+                "." or "D" => hasFraction ? "." : "",
+                "," or "G" => hasNumberBegun ? "," : null,
                 "S" or "MI" => isSignFloating ? "" : sign,
                 _ => part[1..],
             };
-            var begins = !hasBegun && text is not null && part is "9" or "0" or "." or "D";
-            result.Append(begins && isSignFloating ? sign : "").Append(text ?? blank);
-            hasBegun |= begins;
+            if (!hasNumberBegun && text is not null && part is "9" or "0" or "." or "D")
+            {
+                hasNumberBegun = true;
+                if (isSignFloating)
+                {
+                    result.Append(sign);
+                }
+            }
+
+            result.Append(text ?? blank);
         }
 
         return result.ToString();
     }
 
+    private static string? FormatDigit(char digit) => digit == ' ' ? null : $"{digit}";
+
     private static bool IsDigit(string part) => part is "9" or "0";
 
     /// <summary>A character for each place of the pattern: a digit, a space where none is shown, or # if the number is too large.</summary>
-    private static string DigitsOf(string number, List<string> integerPlaces, List<string> fractionPlaces, bool isFilled)
+    private static string DigitsOf(string number, List<string> integerPlaces, List<string> fractionPlaces, bool isPadded)
     {
-        var (whole, fraction) = number.Split('.') is [var left, var right] ? (left.TrimStart('0'), right) : (number, "");
+        var whole = number;
+        var fraction = "";
+        if (number.Split('.') is [var left, var right])
+        {
+            whole = left.TrimStart('0');
+            fraction = right;
+        }
+
         if (whole.Length > integerPlaces.Count)
         {
             return new string('#', integerPlaces.Count + fractionPlaces.Count);
         }
 
-        fraction = isFilled ? fraction : fraction.TrimEnd('0').PadRight(fractionPlaces.LastIndexOf("0") + 1, '0');
-        whole = whole.Length + fraction.Length == 0 && integerPlaces.Count > 0 ? "0" : whole;
-        return whole.PadLeft(integerPlaces.Contains("0") ? integerPlaces.Count - integerPlaces.IndexOf("0") : 0, '0').PadLeft(integerPlaces.Count)
-            + fraction.PadRight(fractionPlaces.Count);
+        if (!isPadded)
+        {
+            // Trailing zeros remain only up to the pattern's last 0.
+            fraction = fraction.TrimEnd('0').PadRight(fractionPlaces.LastIndexOf("0") + 1, '0');
+        }
+
+        if (whole.Length + fraction.Length == 0 && integerPlaces.Count > 0)
+        {
+            whole = "0";
+        }
+
+        var firstZeroPlace = integerPlaces.IndexOf("0");
+        if (firstZeroPlace >= 0)
+        {
+            whole = whole.PadLeft(integerPlaces.Count - firstZeroPlace, '0');
+        }
+
+        return whole.PadLeft(integerPlaces.Count) + fraction.PadRight(fractionPlaces.Count);
     }
 
     [GeneratedRegex("""(?<word>FM|MI|EEEE|PR|PL|SG|RN|TH|[90.,DGSVLBC])|"[^"]*"?|.""", RegexOptions.IgnoreCase | RegexOptions.Singleline)]

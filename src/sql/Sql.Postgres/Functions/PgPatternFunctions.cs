@@ -24,14 +24,14 @@ internal static class PgPatternFunctions
         all.Add<string, string>("like_escape(text, text) text", PgPatterns.WithBackslashes);
         all.Add("similar_to_escape(text) text", (string pattern) => PgPatterns.OfSimilar(pattern, @"\"));
         all.Add<string, string>("similar_to_escape(text, text) text", PgPatterns.OfSimilar);
-        all.Define("regexp_substr(text, text) text", (_, values) => Matches(values, 2).Select(match => match.Value).FirstOrDefault());
-        all.Define("substring(text, text) text", (_, values) => Matches(values, 2).Select(match => GroupsOf(match)[0]).FirstOrDefault());
-        all.Define("regexp_count(text, text) int4", (_, values) => Matches(values, 2, isAll: true).Count());
+        all.Define("regexp_substr(text, text) text", (_, values) => Matches(values, flagsAt: 2).Select(match => match.Value).FirstOrDefault());
+        all.Define("substring(text, text) text", (_, values) => Matches(values, flagsAt: 2).Select(match => GroupsOf(match)[0]).FirstOrDefault());
+        all.Define("regexp_count(text, text) int4", (_, values) => Matches(values, flagsAt: 2, isAll: true).Count());
         foreach (var flags in new[] { "", ", text" })
         {
-            all.Define($"regexp_like(text, text{flags}) bool", (_, values) => Matches(values, 2).Any());
-            all.Define($"regexp_match(text, text{flags}) text[]", (_, values) => Matches(values, 2).Select(GroupsOf).FirstOrDefault());
-            all.Define($"regexp_matches(text, text{flags}) setof text[]", (_, values) => Matches(values, 2).Select(GroupsOf).ToList<object?>());
+            all.Define($"regexp_like(text, text{flags}) bool", (_, values) => Matches(values, flagsAt: 2).Any());
+            all.Define($"regexp_match(text, text{flags}) text[]", (_, values) => Matches(values, flagsAt: 2).Select(GroupsOf).FirstOrDefault());
+            all.Define($"regexp_matches(text, text{flags}) setof text[]", (_, values) => Matches(values, flagsAt: 2).Select(GroupsOf).ToList<object?>());
             all.Define($"regexp_replace(text, text, text{flags}) text", (_, values) => Replace(values));
             all.Define($"regexp_split_to_array(text, text{flags}) text[]", (_, values) => Split(values));
             all.Define($"regexp_split_to_table(text, text{flags}) setof text", (_, values) => Split(values));
@@ -42,31 +42,48 @@ internal static class PgPatternFunctions
     private static IEnumerable<Match> Matches(object?[] values, int flagsAt, bool isAll = false)
     {
         var flags = (string?)values.ElementAtOrDefault(flagsAt) ?? "";
-        var matches = PgPatterns.Regex((string)values[1]!, flags.Replace("g", "", StringComparison.Ordinal))
-            .Matches(Allocations.Searched((string)values[0]!, (string)values[1]!));
-        return Allocations.Counted(matches).Take(isAll || flags.Contains('g', StringComparison.Ordinal) ? int.MaxValue : 1);
+        var text = (string)values[0]!;
+        var pattern = (string)values[1]!;
+        var regex = PgPatterns.Regex(pattern, flags.Replace("g", "", StringComparison.Ordinal));
+        var matches = regex.Matches(Allocations.Searched(text, pattern));
+        var isGlobal = isAll || flags.Contains('g', StringComparison.Ordinal);
+        return Allocations.Counted(matches).Take(isGlobal ? int.MaxValue : 1);
     }
 
-    private static List<object?> GroupsOf(Match match) =>
-        match.Groups.Count == 1 ? [match.Value] : [.. match.Groups.Values.Skip(1).Select(group => group.Success ? group.Value : null)];
+    /// <returns>The whole match if the pattern has no groups.</returns>
+    private static List<object?> GroupsOf(Match match)
+    {
+        if (match.Groups.Count == 1)
+        {
+            return [match.Value];
+        }
+
+        return [.. match.Groups.Values.Skip(1).Select(group => group.Success ? group.Value : null)];
+    }
 
     private static string Replace(object?[] values)
     {
         var text = (string)values[0]!;
-        var with = (string)values[2]!;
+        var replacement = (string)values[2]!;
         var result = new StringBuilder();
         var end = 0;
-        foreach (var match in Matches(values, 3))
+        foreach (var match in Matches(values, flagsAt: 3))
         {
             result.Append(text, end, match.Index - end);
-            for (var i = 0; i < with.Length; i++)
+            for (var i = 0; i < replacement.Length; i++)
             {
-                var part = with.AsSpan(i) switch
+                var part = replacement.AsSpan(i, 1);
+                if (replacement.AsSpan(i) is ['\\', (>= '1' and <= '9') or '&' or '\\', ..])
                 {
-                    ['\\', >= '1' and <= '9', ..] => match.Groups[with[++i] - '0'].ValueSpan,
-                    ['\\', '&' or '\\', ..] => with[++i] == '&' ? match.ValueSpan : @"\",
-                    var rest => rest[..1],
-                };
+                    i++;
+                    part = replacement[i] switch
+                    {
+                        '&' => match.ValueSpan,
+                        '\\' => @"\",
+                        var digit => match.Groups[digit - '0'].ValueSpan,
+                    };
+                }
+
                 PgText.CheckLength((long)result.Length + part.Length);
                 result.Append(part);
             }
@@ -83,9 +100,10 @@ internal static class PgPatternFunctions
         var text = (string)values[0]!;
         var parts = new List<object?>();
         var end = 0;
-        foreach (var match in Matches(values, 2, isAll: true))
+        foreach (var match in Matches(values, flagsAt: 2, isAll: true))
         {
-            if (match.Length > 0 || (match.Index > end && match.Index < text.Length))
+            var isInsidePart = match.Index > end && match.Index < text.Length;
+            if (match.Length > 0 || isInsidePart)
             {
                 parts.Add(text[end..match.Index]);
                 end = match.Index + match.Length;

@@ -13,15 +13,26 @@ internal readonly record struct Field(string Name, SqlType? Type, object? Value)
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>The narrowest type that holds the values of two types exactly.</summary>
-    public static SqlType? Widen(SqlType? left, SqlType? right) =>
-        left is null || right is null || left == right ? left ?? right
-        : IsExactNumber(left) && IsExactNumber(right) ? PgTypes.Numeric
-        : PgTypes.Json;
+    public static SqlType? Widen(SqlType? left, SqlType? right)
+    {
+        if (left is null || right is null || left == right)
+        {
+            return left ?? right;
+        }
+
+        return IsExactNumber(left) && IsExactNumber(right) ? PgTypes.Numeric : PgTypes.Json;
+    }
 
     /// <summary>PostgreSQL's text has no zero character, and clients cut a value there. JSON has an escape for it.</summary>
-    public static Field OfText(string name, string text) => text.Contains('\0', StringComparison.Ordinal)
-        ? new Field(name, PgTypes.Json, JsonOf(text, SqlType.String))
-        : new Field(name, SqlType.String, text);
+    public static Field OfText(string name, string text)
+    {
+        if (text.Contains('\0', StringComparison.Ordinal))
+        {
+            return new Field(name, PgTypes.Json, JsonOf(text, SqlType.String));
+        }
+
+        return new Field(name, SqlType.String, text);
+    }
 
     public static string JsonOf(object value, SqlType type) => Encoding.UTF8.GetString(WriteJson(json => SqlJsonCodec.Write(json, value, type)));
 
@@ -31,11 +42,29 @@ internal readonly record struct Field(string Name, SqlType? Type, object? Value)
     public bool TryFit(SqlType column, out object? value)
     {
         var fits = Widen(Type, column) == column;
-        value = !fits || Type is null ? null
-            : Type == column ? Value
-            : column == PgTypes.Json ? JsonOf(Value!, Type)
-            : (decimal)(long)Value!;
+        value = fits ? WidenValue(column) : null;
         return fits;
+    }
+
+    private object? WidenValue(SqlType column)
+    {
+        if (Type is null)
+        {
+            return null;
+        }
+
+        if (Type == column)
+        {
+            return Value;
+        }
+
+        if (column == PgTypes.Json)
+        {
+            return JsonOf(Value!, Type);
+        }
+
+        // The only other widening is from bigint to numeric.
+        return (decimal)(long)Value!;
     }
 
     private static bool IsExactNumber(SqlType type) => type == SqlType.Bigint || type == PgTypes.Numeric;

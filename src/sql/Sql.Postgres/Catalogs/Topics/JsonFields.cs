@@ -24,14 +24,14 @@ internal sealed class JsonFields(IEnumerable<string>? wanted)
         }
 
         var fields = new List<Field>();
-        var next = 0;
+        var searchStart = 0;
         var json = new Utf8JsonReader(data, Options);
         try
         {
             json.Read();
             while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
             {
-                var name = NameOf(ref json, ref next);
+                var name = NameOf(ref json, ref searchStart);
                 json.Read();
                 var start = (int)json.TokenStartIndex;
                 json.Skip();
@@ -51,23 +51,23 @@ internal sealed class JsonFields(IEnumerable<string>? wanted)
         }
     }
 
-    private static Field FieldOf(string name, ref Utf8JsonReader json, ReadOnlySpan<byte> written) => json.TokenType switch
+    private static Field FieldOf(string name, ref Utf8JsonReader json, ReadOnlySpan<byte> rawValue) => json.TokenType switch
     {
         JsonTokenType.Null => new Field(name, null, null),
         JsonTokenType.True or JsonTokenType.False => new Field(name, SqlType.Boolean, json.GetBoolean()),
-        JsonTokenType.Number when json.TryGetInt64(out var whole) => new Field(name, SqlType.Bigint, whole),
-        JsonTokenType.Number when NumberOf(written) is { } number => new Field(name, PgTypes.Numeric, number),
+        JsonTokenType.Number when json.TryGetInt64(out var integer) => new Field(name, SqlType.Bigint, integer),
+        JsonTokenType.Number when NumberOf(rawValue) is { } number => new Field(name, PgTypes.Numeric, number),
         JsonTokenType.String when TextOf(ref json) is { } text => Field.OfText(name, text),
-        _ when Utf8.IsValid(written) => new Field(name, PgTypes.Json, Encoding.UTF8.GetString(written)),
-        _ => new Field(name, SqlType.Bytes, written.ToArray()),
+        _ when Utf8.IsValid(rawValue) => new Field(name, PgTypes.Json, Encoding.UTF8.GetString(rawValue)),
+        _ => new Field(name, SqlType.Bytes, rawValue.ToArray()),
     };
 
     /// <returns>Null if the number has more digits than a numeric holds.</returns>
-    private static object? NumberOf(ReadOnlySpan<byte> written)
+    private static object? NumberOf(ReadOnlySpan<byte> rawValue)
     {
         try
         {
-            return Decimals.Parse(Encoding.ASCII.GetString(written));
+            return Decimals.Parse(Encoding.ASCII.GetString(rawValue));
         }
         catch (Exception e) when (e is OverflowException or FormatException)
         {
@@ -88,9 +88,9 @@ internal sealed class JsonFields(IEnumerable<string>? wanted)
         }
     }
 
-    /// <param name="next">Where the search starts. Most records have their fields in the order of the columns.</param>
+    /// <param name="searchStart">Where the search starts. Most records have their fields in the order of the columns.</param>
     /// <returns>Null if the field is not wanted.</returns>
-    private string? NameOf(ref Utf8JsonReader json, ref int next)
+    private string? NameOf(ref Utf8JsonReader json, ref int searchStart)
     {
         if (_wanted is null || json.ValueIsEscaped)
         {
@@ -99,10 +99,10 @@ internal sealed class JsonFields(IEnumerable<string>? wanted)
 
         for (var i = 0; i < _wanted.Length; i++)
         {
-            var at = (next + i) % _wanted.Length;
+            var at = (searchStart + i) % _wanted.Length;
             if (json.ValueSpan.SequenceEqual(_wanted[at].Utf8))
             {
-                next = at + 1;
+                searchStart = at + 1;
                 return _wanted[at].Name;
             }
         }

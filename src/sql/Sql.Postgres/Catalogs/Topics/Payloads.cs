@@ -7,12 +7,12 @@ using Milena.Sql.Formats;
 
 namespace Milena.Sql.Postgres.Catalogs.Topics;
 
-/// <summary>Reads keys and values whose format no statement has declared. Each record is judged by itself. For one thread.</summary>
+/// <summary>Reads keys and values whose format no statement has declared. The format is detected per record. Not thread-safe.</summary>
 /// <remarks>Methods throw <see cref="RegistryException"/> if the registry fails, and <see cref="RuleException"/> if a data rule does.</remarks>
 /// <param name="wanted">The names of the fields that are needed; null for all.</param>
 internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<string>? wanted = null)
 {
-    /// <summary>Binary data may look like ever new schema ids.</summary>
+    /// <summary>Bounds the cache, because arbitrary binary data can look like any number of schema IDs.</summary>
     private const int MaxSchemas = 10_000;
 
     private readonly JsonFields _wanted = new(wanted);
@@ -40,16 +40,7 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
     {
         try
         {
-            return Open(data) switch
-            {
-                null => _wanted.Read(data),
-                { Schema: ProtobufSchema file } framed when file.ShapeOf(framed.Message) is var message =>
-                    _all.Read(JsonOf(framed)).ConvertAll(field => OfProtobuf(field, message)),
-                { Values.Type: StructType row } framed => framed.Values.Read(framed.Data.Span) is object?[] values
-                    ? [.. row.Fields.Select((field, index) => OfAvro(field.Name, field.Type, values[index]))]
-                    : [],
-                { } framed => _wanted.Read(JsonOf(framed)),
-            };
+            return Open(data) is { } framed ? ReadFramedFields(framed) : _wanted.Read(data);
         }
         catch (FormatException e) when (e is not RuleException)
         {
@@ -58,8 +49,36 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
         }
     }
 
-    private static ReadOnlySpan<byte> JsonOf(Framed framed) =>
-        framed.Schema.Format == SchemaFormat.Json ? framed.Data.Span : Field.WriteJson(json => framed.Json.Read(framed.Data.Span, json));
+    private List<Field> ReadFramedFields(Framed framed)
+    {
+        if (framed.Schema is ProtobufSchema file)
+        {
+            var message = file.ShapeOf(framed.Message);
+            return _all.Read(JsonOf(framed)).ConvertAll(field => OfProtobuf(field, message));
+        }
+
+        if (framed.Values is not { Type: StructType row })
+        {
+            return _wanted.Read(JsonOf(framed));
+        }
+
+        if (framed.Values.Read(framed.Data.Span) is not object?[] values)
+        {
+            return [];
+        }
+
+        return [.. row.Fields.Select((field, index) => OfAvro(field.Name, field.Type, values[index]))];
+    }
+
+    private static ReadOnlySpan<byte> JsonOf(Framed framed)
+    {
+        if (framed.Schema.Format == SchemaFormat.Json)
+        {
+            return framed.Data.Span;
+        }
+
+        return Field.WriteJson(json => framed.Json.Read(framed.Data.Span, json));
+    }
 
     private static Field OfAvro(string name, SqlType type, object? value) => value switch
     {
@@ -79,7 +98,13 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
     /// </summary>
     private static Field OfProtobuf(Field field, ProtoShape message)
     {
-        if (message.Form != ProtoForm.Fields || message.Find(field.Name) is not (>= 0 and var position))
+        if (message.Form != ProtoForm.Fields)
+        {
+            return field;
+        }
+
+        var position = message.Find(field.Name);
+        if (position < 0)
         {
             return field;
         }
@@ -116,8 +141,14 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
     /// <returns>Null unless the data begins with the id of a registered schema.</returns>
     private Framed? Open(byte[] data)
     {
-        if (registry is null || !SchemaFrame.TryRead(data, SchemaFormat.Avro, out var id, out _) || Find(registry, id!) is not { } registered
-            || !SchemaFrame.TryRead(data, registered.Schema.Format, out var frame, out var length))
+        if (registry is null || !SchemaFrame.TryRead(data, SchemaFormat.Avro, out var id, out _))
+        {
+            return null;
+        }
+
+        // Read the frame again in the schema's own format, because Protobuf has message indexes after the ID.
+        var registered = Find(registry, id!);
+        if (registered is null || !SchemaFrame.TryRead(data, registered.Schema.Format, out var frame, out var length))
         {
             return null;
         }
@@ -127,11 +158,13 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
         var key = (frame.Id, frame.Guid, string.Join(',', message));
         if (!_codecs.TryGetValue(key, out var codecs))
         {
-            codecs = _codecs[key] = (schema.CreateJsonCodec(message), ValuesOf(schema));
+            codecs = (schema.CreateJsonCodec(message), ValuesOf(schema));
+            _codecs[key] = codecs;
         }
 
         ReadOnlyMemory<byte> body = data.AsMemory(length);
-        return new Framed(schema, message, codecs.Json, codecs.Values, DataRules.Of(registered, RuleMode.Read)?.Run(body, message) ?? body);
+        var bodyAfterRules = DataRules.Of(registered, RuleMode.Read)?.Run(body, message) ?? body;
+        return new Framed(schema, message, codecs.Json, codecs.Values, bodyAfterRules);
     }
 
     private RegisteredSchema? Find(ISchemaRegistry schemas, SchemaFrame frame)
@@ -160,7 +193,8 @@ internal sealed class Payloads(ISchemaRegistry? registry, IReadOnlyCollection<st
             _schemas.Clear();
         }
 
-        return _schemas[(frame.Id, frame.Guid)] = found;
+        _schemas[(frame.Id, frame.Guid)] = found;
+        return found;
     }
 
     private sealed record Framed(ParsedSchema Schema, IReadOnlyList<int> Message, IJsonCodec Json, SchemaCodec? Values, ReadOnlyMemory<byte> Data);

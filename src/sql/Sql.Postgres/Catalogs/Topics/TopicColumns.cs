@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using System.Text.Unicode;
 using Milena.Schemas;
 using Milena.Schemas.Rules;
@@ -22,7 +23,7 @@ internal sealed class TopicColumns
         _topic = topic;
         _guess = guess;
         _fields = fields;
-        CatalogColumn[] parts =
+        CatalogColumn[] recordColumns =
         [
             new("_key", key) { Comment = "The key of the record" },
             new("_value", value) { Comment = "The whole value of the record" },
@@ -31,14 +32,14 @@ internal sealed class TopicColumns
             new("_offset", SqlType.Bigint) { IsRequired = true },
             new("_timestamp", PgTypes.TimestampTz) { Comment = "The time of the record", IsRequired = true },
         ];
-        HashSet<string> taken = [.. parts.Select(part => part.Name), "rowtime", "rowpartition", "rowoffset"];
+        HashSet<string> usedNames = [.. recordColumns.Select(part => part.Name), "rowtime", "rowpartition", "rowoffset"];
         var names = new string[fields.Count];
 
         // The field that was seen first gets the name, so that a column keeps its meaning when more fields are learned.
         foreach (var (index, field) in fields.Index())
         {
             var name = PgNames.Shown(field.Name);
-            while (!taken.Add(name))
+            while (!usedNames.Add(name))
             {
                 name += "_";
             }
@@ -49,7 +50,7 @@ internal sealed class TopicColumns
         Columns =
         [
             .. fields.Select((field, index) => new CatalogColumn(names[index], field.Type) { Comment = $"Guessed from the field {field.Name}" }),
-            .. parts,
+            .. recordColumns,
         ];
     }
 
@@ -64,29 +65,49 @@ internal sealed class TopicColumns
             Decoder = needed => new Decoder(this, registry, needed).Read,
         };
 
-    /// <summary>A list, because names may repeat. A binary value has another name than a text, so that readers can tell them apart.</summary>
-    private static string HeadersOf(StoredRecord record) => record.Headers is not { Count: > 0 } headers ? "[]" : Encoding.UTF8.GetString(
-        Field.WriteJson(json =>
+    /// <summary>
+    /// Formats the headers as a JSON array, because keys may repeat. Text goes into the member <c>value</c> and
+    /// binary data into <c>base64</c>, so that readers can tell them apart.
+    /// </summary>
+    private static string HeadersOf(StoredRecord record)
+    {
+        if (record.Headers is not { Count: > 0 } headers)
+        {
+            return "[]";
+        }
+
+        var utf8 = Field.WriteJson(json =>
         {
             json.WriteStartArray();
             foreach (var (name, value) in headers)
             {
-                json.WriteStartObject();
-                json.WriteString("key", name);
-                if (value is null || (Utf8.IsValid(value) && !value.Contains((byte)0)))
-                {
-                    json.WriteString("value", value is null ? null : Encoding.UTF8.GetString(value));
-                }
-                else
-                {
-                    json.WriteBase64String("base64", value);
-                }
-
-                json.WriteEndObject();
+                WriteHeader(json, name, value);
             }
 
             json.WriteEndArray();
-        }));
+        });
+        return Encoding.UTF8.GetString(utf8);
+    }
+
+    private static void WriteHeader(Utf8JsonWriter json, string name, byte[]? value)
+    {
+        json.WriteStartObject();
+        json.WriteString("key", name);
+        if (value is null)
+        {
+            json.WriteNull("value");
+        }
+        else if (Utf8.IsValid(value) && !value.Contains((byte)0))
+        {
+            json.WriteString("value", Encoding.UTF8.GetString(value));
+        }
+        else
+        {
+            json.WriteBase64String("base64", value);
+        }
+
+        json.WriteEndObject();
+    }
 
     /// <summary>Reads the records of one reader. Columns that the query does not need stay null, and cannot fail it.</summary>
     private sealed class Decoder
@@ -109,34 +130,59 @@ internal sealed class TopicColumns
         public object?[] Read(StoredRecord record)
         {
             var row = new object?[_columns.Columns.Count];
-            var parts = _columns._fields.Count;
+            var fieldCount = _columns._fields.Count;
             try
             {
-                foreach (var field in _positions.Count == 0 || record.Value is null ? [] : _payloads.FieldsOf(record.Value))
+                if (_positions.Count > 0 && record.Value is not null)
                 {
-                    if (_positions.TryGetValue(field.Name, out var column) && !field.TryFit(_columns._fields[column].Type, out row[column]))
-                    {
-                        throw Mismatch(record, column);
-                    }
+                    ReadFieldColumns(record, record.Value, row);
                 }
 
-                row[parts] = Whole(record, record.Key, parts);
-                row[parts + 1] = Whole(record, record.Value, parts + 1);
+                row[fieldCount] = Whole(record, record.Key, fieldCount);
+                row[fieldCount + 1] = Whole(record, record.Value, fieldCount + 1);
             }
             catch (RuleException e)
             {
                 throw SqlError.Of("22000", $"{Place(record)} cannot be read: {e.Message}");
             }
 
-            row[parts + 2] = _needed[parts + 2] ? HeadersOf(record) : null;
-            (row[parts + 3], row[parts + 4], row[parts + 5]) = (record.Partition, record.Offset, record.TimestampMs);
+            row[fieldCount + 2] = _needed[fieldCount + 2] ? HeadersOf(record) : null;
+            row[fieldCount + 3] = record.Partition;
+            row[fieldCount + 4] = record.Offset;
+            row[fieldCount + 5] = record.TimestampMs;
             return row;
         }
 
-        private object? Whole(in StoredRecord record, byte[]? data, int column) =>
-            data is null || !_needed[column] ? null
-            : _columns.Columns[column].Type == SqlType.Bytes ? data
-            : _payloads.TextOf(data) ?? throw Mismatch(record, column);
+        private void ReadFieldColumns(in StoredRecord record, byte[] value, object?[] row)
+        {
+            foreach (var field in _payloads.FieldsOf(value))
+            {
+                if (!_positions.TryGetValue(field.Name, out var column))
+                {
+                    continue;
+                }
+
+                if (!field.TryFit(_columns._fields[column].Type, out row[column]))
+                {
+                    throw Mismatch(record, column);
+                }
+            }
+        }
+
+        private object? Whole(in StoredRecord record, byte[]? data, int column)
+        {
+            if (data is null || !_needed[column])
+            {
+                return null;
+            }
+
+            if (_columns.Columns[column].Type == SqlType.Bytes)
+            {
+                return data;
+            }
+
+            return _payloads.TextOf(data) ?? throw Mismatch(record, column);
+        }
 
         private SqlException Mismatch(in StoredRecord record, int column)
         {

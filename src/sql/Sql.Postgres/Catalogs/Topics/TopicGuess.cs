@@ -6,7 +6,7 @@ namespace Milena.Sql.Postgres.Catalogs.Topics;
 /// <summary>The fields inferred from a topic's records so far. Fields are only added, and types only widen. Thread-safe.</summary>
 internal sealed class TopicGuess
 {
-    /// <summary>An object that is used as a map has ever new fields.</summary>
+    /// <summary>Without a limit, JSON objects that are used as maps would add fields without end.</summary>
     public const int MaxFields = 500;
 
     private const int MaxNameLength = 255;
@@ -41,7 +41,7 @@ internal sealed class TopicGuess
             _hasBinaryValues |= isValueBinary;
             foreach (var field in fields)
             {
-                if (_fields.TryGetValue(field.Name, out var type) || (_fields.Count < MaxFields && IsName(field.Name)))
+                if (_fields.TryGetValue(field.Name, out var type) || CanAddField(field.Name))
                 {
                     _fields[field.Name] = Field.Widen(type, field.Type);
                 }
@@ -54,14 +54,14 @@ internal sealed class TopicGuess
     {
         lock (_lock)
         {
-            return new TopicColumns(
-                topic,
-                this,
-                [.. _fields.Select(field => (field.Key, field.Value ?? PgTypes.Json))],
-                _hasBinaryKeys ? SqlType.Bytes : SqlType.String,
-                _hasBinaryValues ? SqlType.Bytes : SqlType.String);
+            var fields = _fields.Select(field => (field.Key, field.Value ?? PgTypes.Json));
+            var keyType = _hasBinaryKeys ? SqlType.Bytes : SqlType.String;
+            var valueType = _hasBinaryValues ? SqlType.Bytes : SqlType.String;
+            return new TopicColumns(topic, this, [.. fields], keyType, valueType);
         }
     }
+
+    private bool CanAddField(string name) => _fields.Count < MaxFields && IsName(name);
 
     private static bool IsName(string name) => name.Length is > 0 and <= MaxNameLength && !name.Contains('\0', StringComparison.Ordinal);
 }
