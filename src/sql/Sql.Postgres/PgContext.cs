@@ -101,7 +101,8 @@ internal sealed class PgContext(IPgSession session, IPgCatalog catalog, PgParame
         }
 
         var name = reference.Schema is null ? reference.Name : $"{reference.Schema}.{reference.Name}";
-        var hint = catalog.FindSource(PgSchemas.Topics, name) is null ? "" : $"; perhaps you meant {PgSchemas.Topics}.{PgNames.Quoted(name)}";
+        var isTopicName = catalog.FindSource(PgSchemas.Topics, name) is not null;
+        var hint = isTopicName ? $"; perhaps you meant {PgSchemas.Topics}.{PgNames.Quoted(name)}" : "";
         throw SqlError.Of(SqlError.UndefinedTable, $"relation \"{name}\" does not exist{hint}");
     }
 
@@ -141,14 +142,14 @@ internal sealed class PgParameters(IEnumerable<SqlType?> types, IReadOnlyList<ob
 {
     private readonly List<SqlType?> _types = [.. types];
 
-    /// <summary>The types after planning. A parameter whose place asks for no type is a text.</summary>
+    /// <summary>The types after planning. A parameter whose type could not be inferred is text.</summary>
     public IReadOnlyList<SqlType> Types => _types.ConvertAll(type => type ?? SqlType.String);
 
     /// <returns>Null if the type is not known yet.</returns>
     /// <exception cref="SqlException">The parameter has no value.</exception>
     public SqlType? TypeOf(int number)
     {
-        if (number > values?.Count)
+        if (values is not null && number > values.Count)
         {
             throw SqlError.Of(SqlError.UndefinedParameter, $"there is no parameter ${number}");
         }
@@ -157,7 +158,7 @@ internal sealed class PgParameters(IEnumerable<SqlType?> types, IReadOnlyList<ob
         return _types[number - 1];
     }
 
-    /// <returns>The type that the parameter has now. The first place that asks for one decides.</returns>
+    /// <returns>The type that the parameter has now. The first inference wins.</returns>
     public SqlType Infer(int number, SqlType type) => _types[number - 1] ??= type;
 
     public IReadOnlyList<object?>? Values => values;

@@ -54,12 +54,26 @@ internal sealed class PgDialect(PgContext context) : IDialect
     public (SqlType Type, Compiled[] Values)? Unify(Compiled left, Compiled right, string place) => _casts.Unify([left, right], place);
 
     /// <remarks>Blanks at the end of a character(n) do not count in a comparison.</remarks>
-    public (Compiled, Compiled)? AsHashKeys(Compiled left, Compiled right) =>
-        PgCompiler.TypeOf(left, right) is { } common and not StructType && common != PgTypes.Bpchar
-            ? (_casts.Cast(left, common), _casts.Cast(right, common))
-            : null;
+    public (Compiled, Compiled)? AsHashKeys(Compiled left, Compiled right)
+    {
+        var commonType = PgCompiler.TypeOf(left, right);
+        if (commonType is null or StructType || commonType == PgTypes.Bpchar)
+        {
+            return null;
+        }
 
-    public SqlType RecordTypeOf(SqlType type) => type == PgTypes.Varchar ? SqlType.String : type == PgTypes.Smallint ? SqlType.Integer : type;
+        return (_casts.Cast(left, commonType), _casts.Cast(right, commonType));
+    }
+
+    public SqlType RecordTypeOf(SqlType type)
+    {
+        if (type == PgTypes.Varchar)
+        {
+            return SqlType.String;
+        }
+
+        return type == PgTypes.Smallint ? SqlType.Integer : type;
+    }
 
     public int Compare(object left, object right) => PgOrder.Compare(left, right);
 

@@ -30,97 +30,112 @@ internal static class PgPatterns
         ["word"] = Word,
     };
 
-    /// <summary>The keys are a letter for case, one for lines, and the pattern.</summary>
-    private static readonly Cache<RegularExpression> Known = new(key =>
-    {
-        try
-        {
-            var flags = (key[0] == 'i' ? "(?i)" : "") + (key[1] is 's' or 'w' ? "(?s)" : "") + (key[1] is 'n' or 'w' ? "(?m)" : "");
-            if (key.Length > MaxLength)
-            {
-                throw new FormatException($"it has more than {MaxLength} characters");
-            }
-
-            return new RegularExpression(flags + AsJava(key[2..], key[1]), RegexDialect.Java);
-        }
-        catch (FormatException e)
-        {
-            throw new SqlException($"invalid regular expression: {e.Message}", e) { State = SqlError.InvalidRegularExpression };
-        }
-    });
+    /// <summary>A key is the flag for case sensitivity, the flag for newline handling, and then the pattern.</summary>
+    private static readonly Cache<RegularExpression> Known = new(CompilePattern);
 
     /// <exception cref="SqlException">The pattern or a flag is invalid.</exception>
     public static RegularExpression Regex(string pattern, string flags = "")
     {
-        var letters = 'c';
-        var lines = 's';
-        if (pattern is ['(', '?', >= 'a' and <= 'z', ..] && pattern.IndexOf(')', StringComparison.Ordinal) is > 0 and var end)
+        // Options may be embedded at the start, as in (?i)abc.
+        var optionsEnd = pattern is ['(', '?', >= 'a' and <= 'z', ..] ? pattern.IndexOf(')', StringComparison.Ordinal) : -1;
+        if (optionsEnd > 0)
         {
-            (flags, pattern) = (flags + pattern[2..end], pattern[(end + 1)..]);
+            flags += pattern[2..optionsEnd];
+            pattern = pattern[(optionsEnd + 1)..];
         }
 
+        var caseMode = 'c';
+        var newlineMode = 's';
         foreach (var flag in flags)
         {
-            (letters, lines) = flag switch
+            switch (flag)
             {
-                'i' or 'c' => (flag, lines),
-                'n' or 'm' => (letters, 'n'),
-                's' or 'p' or 'w' => (letters, flag),
-                _ => throw SqlError.Of(SqlError.InvalidParameterValue, $"invalid regular expression option: \"{flag}\""),
-            };
+                case 'i' or 'c':
+                    caseMode = flag;
+                    break;
+                case 'n' or 'm':
+                    newlineMode = 'n';
+                    break;
+                case 's' or 'p' or 'w':
+                    newlineMode = flag;
+                    break;
+                default:
+                    throw SqlError.Of(SqlError.InvalidParameterValue, $"invalid regular expression option: \"{flag}\"");
+            }
         }
 
-        return Known.Get($"{letters}{lines}{pattern}");
+        return Known.Get($"{caseMode}{newlineMode}{pattern}");
     }
 
-    /// <summary>Matches with LIKE, where a backslash escapes. It goes back only to the last %, so no pattern takes exponential time.</summary>
+    /// <summary>Matches with LIKE, where a backslash escapes. It backtracks only to the last %, so no pattern takes exponential time.</summary>
     public static bool IsLike(string text, string pattern)
     {
-        var at = 0;
-        var next = 0;
-        var retryAt = 0;
-        var retryNext = -1;
-        while (at < text.Length)
+        var textIndex = 0;
+        var patternIndex = 0;
+        var retryTextIndex = 0;
+        var retryPatternIndex = -1;
+        while (textIndex < text.Length)
         {
-            var sign = next < pattern.Length ? pattern[next] : default(char?);
-            if (sign == '%')
+            var symbol = patternIndex < pattern.Length ? pattern[patternIndex] : default(char?);
+            var literal = symbol;
+            if (symbol == '\\')
             {
-                retryAt = at;
-                retryNext = ++next;
+                patternIndex++;
+                literal = GetEscapedCharacter(pattern, patternIndex);
             }
-            else if (sign == '_')
+
+            if (symbol == '%')
             {
-                at = at + (char.IsSurrogatePair(text, at) ? 2 : 1);
-                next = next + 1;
+                patternIndex++;
+                retryTextIndex = textIndex;
+                retryPatternIndex = patternIndex;
             }
-            else if (sign is not null && text[at] == (sign != '\\' ? sign : ++next < pattern.Length ? pattern[next] : throw EndsWithEscape()))
+            else if (symbol == '_')
             {
-                at = at + 1;
-                next = next + 1;
+                textIndex += GetCodePointLength(text, textIndex);
+                patternIndex++;
             }
-            else if (retryNext < 0)
+            else if (text[textIndex] == literal)
+            {
+                textIndex++;
+                patternIndex++;
+            }
+            else if (retryPatternIndex < 0)
             {
                 return false;
             }
             else
             {
-                at = retryAt += char.IsSurrogatePair(text, retryAt) ? 2 : 1;
-                next = retryNext;
+                // Let the last % match one more character.
+                retryTextIndex += GetCodePointLength(text, retryTextIndex);
+                textIndex = retryTextIndex;
+                patternIndex = retryPatternIndex;
             }
         }
 
-        return !pattern.AsSpan(next).ContainsAnyExcept('%');
+        return !pattern.AsSpan(patternIndex).ContainsAnyExcept('%');
     }
 
     /// <summary>Rewrites a pattern of LIKE that has another escape character, or none, into one with backslashes.</summary>
     public static string WithBackslashes(string pattern, string escape)
     {
         var result = new StringBuilder();
-        var sign = EscapeOf(escape);
+        var escapeCharacter = EscapeOf(escape);
         for (var i = 0; i < pattern.Length; i++)
         {
-            _ = pattern[i] == sign ? result.Append('\\').Append(++i < pattern.Length ? pattern[i] : throw EndsWithEscape())
-                : result.Append(pattern[i], pattern[i] == '\\' ? 2 : 1);
+            if (pattern[i] == escapeCharacter)
+            {
+                i++;
+                result.Append('\\').Append(GetEscapedCharacter(pattern, i));
+            }
+            else if (pattern[i] == '\\')
+            {
+                result.Append(@"\\");
+            }
+            else
+            {
+                result.Append(pattern[i]);
+            }
         }
 
         return result.ToString();
@@ -130,17 +145,26 @@ internal static class PgPatterns
     public static string OfSimilar(string pattern, string escape)
     {
         var result = new StringBuilder("^(?:");
-        var sign = EscapeOf(escape);
+        var escapeCharacter = EscapeOf(escape);
         var isInSet = false;
         for (var i = 0; i < pattern.Length; i++)
         {
-            if (pattern[i] == sign)
+            if (pattern[i] == escapeCharacter)
             {
-                result.Append(++i < pattern.Length ? $@"\{pattern[i]}" : "");
+                i++;
+                if (i < pattern.Length)
+                {
+                    result.Append('\\').Append(pattern[i]);
+                }
+
                 continue;
             }
 
-            isInSet = pattern[i] == '[' || (isInSet && pattern[i] != ']');
+            if (pattern[i] is '[' or ']')
+            {
+                isInSet = pattern[i] == '[';
+            }
+
             result.Append(pattern[i] switch
             {
                 '\\' => @"\\",
@@ -156,38 +180,89 @@ internal static class PgPatterns
         return result.Append(")$").ToString();
     }
 
-    private static SqlException EndsWithEscape() => SqlError.Of(SqlError.InvalidEscapeSequence,
-        "the last character of the LIKE pattern escapes nothing; double it to match the character itself");
+    private static RegularExpression CompilePattern(string key)
+    {
+        try
+        {
+            if (key.Length > MaxLength)
+            {
+                throw new FormatException($"it has more than {MaxLength} characters");
+            }
 
-    private static char? EscapeOf(string escape) =>
-        escape switch { [] => null, [var sign] => sign, _ => throw SqlError.Of(SqlError.InvalidEscapeSequence, "invalid escape string") };
+            var newlineMode = key[1];
+            var ignoreCase = key[0] == 'i' ? "(?i)" : "";
+            var dotAll = newlineMode is 's' or 'w' ? "(?s)" : "";
+            var multiline = newlineMode is 'n' or 'w' ? "(?m)" : "";
+            return new RegularExpression(ignoreCase + dotAll + multiline + AsJava(key[2..], newlineMode), RegexDialect.Java);
+        }
+        catch (FormatException e)
+        {
+            throw new SqlException($"invalid regular expression: {e.Message}", e) { State = SqlError.InvalidRegularExpression };
+        }
+    }
+
+    private static int GetCodePointLength(string text, int index) => char.IsSurrogatePair(text, index) ? 2 : 1;
+
+    private static char GetEscapedCharacter(string pattern, int index)
+    {
+        if (index >= pattern.Length)
+        {
+            throw SqlError.Of(
+                SqlError.InvalidEscapeSequence,
+                "the last character of the LIKE pattern escapes nothing; double it to match the character itself");
+        }
+
+        return pattern[index];
+    }
+
+    private static char? EscapeOf(string escape) => escape switch
+    {
+        [] => null,
+        [var character] => character,
+        _ => throw SqlError.Of(SqlError.InvalidEscapeSequence, "invalid escape string"),
+    };
 
     /// <summary>Rewrites what PostgreSQL writes differently from Java: classes, the ends of words and texts, and sets.</summary>
-    /// <param name="lines">With n or p, a negated set takes no line break. With n or w, anchors also match at line breaks.</param>
-    private static string AsJava(string pattern, char lines)
+    /// <param name="newlineMode">With n or p, a negated set takes no line break. With n or w, anchors also match at line breaks.</param>
+    private static string AsJava(string pattern, char newlineMode)
     {
-        // The index of a set's first member, where a bracket is a member too; -1 outside of sets.
         var result = new StringBuilder();
-        var set = -1;
+
+        // The index of a set's first member, where a bracket is a member too; -1 outside of sets.
+        var setStart = -1;
         for (var i = 0; i < pattern.Length; i++)
         {
             var rest = pattern.AsSpan(i);
             if (rest is ['\\', var escaped, ..])
             {
                 i++;
-                result.Append(Escaped(escaped, isInSet: set >= 0));
+                result.Append(Escaped(escaped, isInSet: setStart >= 0));
             }
-            else if (set < 0)
+            else if (setStart < 0 && rest is ['[', '^', ..])
             {
-                set = rest is ['[', '^', ..] ? ++i + 1 : rest[0] == '[' ? i + 1 : -1;
-                result.Append(rest switch
+                i++;
+                setStart = i + 1;
+                result.Append("[^");
+                if (newlineMode is 'n' or 'p')
                 {
-                    ['[', '^', not '-', ..] when lines is 'n' or 'p' => @"[^\n",
-                    ['[', '^', '-', ..] when lines is 'n' or 'p' => $@"[^\n\{pattern[++i]}",
-                    ['[', '^', ..] => "[^",
-                    ['$', ..] when lines is 's' or 'p' => @"\z",
-                    _ => rest[..1],
-                });
+                    result.Append(@"\n");
+                    if (rest is [_, _, '-', ..])
+                    {
+                        // After the added line break, a leading hyphen would form a range.
+                        i++;
+                        result.Append(@"\-");
+                    }
+                }
+            }
+            else if (setStart < 0)
+            {
+                if (rest[0] == '[')
+                {
+                    setStart = i + 1;
+                }
+
+                var isEndOfText = rest[0] == '$' && newlineMode is 's' or 'p';
+                result.Append(isEndOfText ? @"\z" : rest[..1]);
             }
             else if (rest.StartsWith("[:") && rest.IndexOf(":]") is > 1 and var end)
             {
@@ -196,8 +271,16 @@ internal static class PgPatterns
             }
             else
             {
-                set = rest[0] == ']' && i > set ? -1 : set;
-                result.Append(set >= 0 && rest[0] is '[' or ']' or '&' ? @"\" : "").Append(rest[0]);
+                if (rest[0] == ']' && i > setStart)
+                {
+                    setStart = -1;
+                }
+                else if (rest[0] is '[' or ']' or '&')
+                {
+                    result.Append('\\');
+                }
+
+                result.Append(rest[0]);
             }
         }
 

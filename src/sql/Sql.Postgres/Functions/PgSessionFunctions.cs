@@ -11,18 +11,15 @@ internal static class PgSessionFunctions
         all.Define("inet_client_port() int4", (call, _) => call.Context.Session.ClientEndpoint?.Port);
         all.Define("inet_server_addr() inet", (call, _) => call.Context.Session.ServerEndpoint?.Address);
         all.Define("inet_server_port() int4", (call, _) => call.Context.Session.ServerEndpoint?.Port);
-        all.Define("current_setting(text) text", (call, values) => Setting(call, (string)values[0]!, mayLack: false));
+        all.Define("current_setting(text) text", (call, values) => Setting(call, (string)values[0]!, allowMissing: false));
         all.Define("current_setting(text, bool) text", (call, values) => Setting(call, (string)values[0]!, (bool)values[1]!));
         all.Define("set_config(text, text, bool) text", Set, isVolatile: true);
         all.Define("current_query() text", (call, _) => call.Context.Session.Query);
         all.Define("pg_settings_get_flags(text) text[]", (call, values) =>
-            Setting(call, (string)values[0]!, mayLack: true) is null ? null : new List<object?>());
+            Setting(call, (string)values[0]!, allowMissing: true) is null ? null : new List<object?>());
         all.Define("pg_sleep(float8) void", (call, values) => Sleep(call, (double)values[0]!), isVolatile: true);
         all.Define("pg_sleep_for(interval) void", (call, values) => Sleep(call, (double)((Interval)values[0]!).Span / 1e6), isVolatile: true);
-        all.Define(
-            "pg_sleep_until(timestamptz) void",
-            (call, values) => Sleep(call, (PgTimes.MicrosOf(values[0]!) / 1e6) - (TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds() / 1e3)),
-            isVolatile: true);
+        all.Define("pg_sleep_until(timestamptz) void", (call, values) => SleepUntil(call, values[0]!), isVolatile: true);
         all.Define("gen_random_uuid() uuid", (_, _) => Guid.NewGuid().ToString(), isVolatile: true);
         all.Define("now|current_timestamp|transaction_timestamp() timestamptz", (call, _) => PgTimes.Timestamp(Now(call)));
         all.Define("current_timestamp(int4) timestamptz", (call, values) => PgTimes.Timestamp(Rounded(Now(call), values)));
@@ -40,10 +37,18 @@ internal static class PgSessionFunctions
 
     private static long Now(PgCall call) => PgTimes.MicrosOf(PgTimes.Timestamp(call.Context.Session.TransactionStart));
 
-    private static long Rounded(long micros, object?[] digits) => PgTimes.Round(micros, Math.Clamp((int)digits[0]!, 0, 6));
+    private static long Rounded(long micros, object?[] arguments) => PgTimes.Round(micros, Math.Clamp((int)arguments[0]!, 0, 6));
 
-    private static string? Setting(PgCall call, string name, bool mayLack) => call.Context.Session.Setting(name)
-        ?? (mayLack ? null : throw SqlError.Of(SqlError.UndefinedObject, $"unrecognized configuration parameter \"{name}\""));
+    private static string? Setting(PgCall call, string name, bool allowMissing)
+    {
+        var value = call.Context.Session.Setting(name);
+        if (value is null && !allowMissing)
+        {
+            throw SqlError.Of(SqlError.UndefinedObject, $"unrecognized configuration parameter \"{name}\"");
+        }
+
+        return value;
+    }
 
     private static string? Set(PgCall call, object?[] values)
     {
@@ -51,15 +56,25 @@ internal static class PgSessionFunctions
         return call.Context.Session.Setting((string)values[0]!);
     }
 
+    private static string SleepUntil(PgCall call, object timestamp)
+    {
+        var endSeconds = PgTimes.MicrosOf(timestamp) / 1e6;
+        var nowSeconds = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds() / 1e3;
+        return Sleep(call, endSeconds - nowSeconds);
+    }
+
     /// <summary>
     /// Expressions are evaluated synchronously, so this holds a thread. The limit keeps a forgotten statement from holding it for good.
     /// </summary>
-    private static string Sleep(PgCall call, double wanted)
+    private static string Sleep(PgCall call, double requestedSeconds)
     {
         const int MaxSeconds = 600;
-        var seconds = wanted <= MaxSeconds
-            ? Math.Max(wanted, 0)
-            : throw SqlError.Of(SqlError.ProgramLimitExceeded, $"pg_sleep waits for at most {MaxSeconds} seconds");
+        if (requestedSeconds is > MaxSeconds or double.NaN)
+        {
+            throw SqlError.Of(SqlError.ProgramLimitExceeded, $"pg_sleep waits for at most {MaxSeconds} seconds");
+        }
+
+        var seconds = Math.Max(requestedSeconds, 0);
         Task.Delay(TimeSpan.FromSeconds(seconds), call.Context.Cancellation).GetAwaiter().GetResult();
         return "";
     }

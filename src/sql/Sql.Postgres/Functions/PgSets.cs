@@ -8,13 +8,11 @@ internal static class PgSets
     public static void AddTo(PgFunctions all)
     {
         all.Add("unnest(anyarray) setof anyelement", (IList items) => items.Cast<object?>());
-        foreach (var step in new[] { false, true })
+        foreach (var hasStep in new[] { false, true })
         {
-            string Of(string type) => $"generate_series({type}, {type}{(step ? $", {type}" : "")}) setof {type}";
-            all.Define(Of("int4"), (_, values) => IntegerSeries(values).Select(number => (object?)(int)number));
-            all.Define(Of("int8"), (_, values) => IntegerSeries(values).Select(number => (object?)number));
-            all.Define(Of("numeric"), (_, values) =>
-                Series(values, PgNumbers.SignOf(step ? values[2]! : 1m), number => PgNumbers.Add(number, step ? values[2]! : 1m)));
+            all.Define(GetSeriesSignature("int4", hasStep), (_, values) => IntegerSeries(values).Select(number => (object?)(int)number));
+            all.Define(GetSeriesSignature("int8", hasStep), (_, values) => IntegerSeries(values).Select(number => (object?)number));
+            all.Define(GetSeriesSignature("numeric", hasStep), (_, values) => GenerateNumericSeries(values));
         }
 
         all.Define("generate_series(timestamptz, timestamptz, interval) setof timestamptz", (call, values) => Times(values, call.Zone));
@@ -27,16 +25,34 @@ internal static class PgSets
             result: types => new StructType([("x", PgTypes.ItemOf(types[0])!), ("n", SqlType.Integer)]));
     }
 
+    private static string GetSeriesSignature(string type, bool hasStep)
+    {
+        var stepParameter = hasStep ? $", {type}" : "";
+        return $"generate_series({type}, {type}{stepParameter}) setof {type}";
+    }
+
     private static SqlException ZeroStep() => SqlError.Of(SqlError.InvalidParameterValue, "a series with the step 0 would never end");
 
     private static IEnumerable<long> IntegerSeries(object?[] values)
     {
         var last = PgCasts.Long(values[1]!);
         var step = values.Length > 2 ? PgCasts.Long(values[2]!) : 1;
-        for (Int128 number = step == 0 ? throw ZeroStep() : PgCasts.Long(values[0]!); step > 0 ? number <= last : number >= last; number += step)
+        if (step == 0)
+        {
+            throw ZeroStep();
+        }
+
+        // Int128 keeps the step past the last value from overflowing.
+        for (Int128 number = PgCasts.Long(values[0]!); step > 0 ? number <= last : number >= last; number += step)
         {
             yield return (long)number;
         }
+    }
+
+    private static IEnumerable<object?> GenerateNumericSeries(object?[] values)
+    {
+        var step = values.Length > 2 ? values[2]! : 1m;
+        return Series(values, PgNumbers.SignOf(step), number => PgNumbers.Add(number, step));
     }
 
     private static IEnumerable<object?> Times(object?[] values, TimeZoneInfo? zone) =>

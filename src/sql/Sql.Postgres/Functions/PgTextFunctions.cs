@@ -12,44 +12,70 @@ internal static partial class PgTextFunctions
 {
     public static void AddTo(PgFunctions all)
     {
+        AddConcatenationFunctions(all);
+        AddCharacterFunctions(all);
+        AddSubstringFunctions(all);
+        AddEditingFunctions(all);
+        AddConversionFunctions(all);
+    }
+
+    private static void AddConcatenationFunctions(PgFunctions all)
+    {
         all.Add("||(text, text) text", (string left, string right) => Join("", [left, right]));
         all.Define("||(text, anynonarray) text", (call, values) => Join("", [(string)values[0]!, AsText(call, values, 1)!]));
         all.Define("||(anynonarray, text) text", (call, values) => Join("", [AsText(call, values, 0)!, (string)values[1]!]));
         all.Define("concat(any, any...) text", (call, values) => Join("", Shown(call, values, 0)), takesNull: true);
         all.Define(
-            "concat_ws(text, any...) text", (call, values) => values[0] is string sign ? Join(sign, Shown(call, values, 1)) : null, takesNull: true);
+            "concat_ws(text, any...) text", (call, values) => values[0] is string separator ? Join(separator, Shown(call, values, 1)) : null, takesNull: true);
         all.Define("format(text, any...) text", (call, values) => values[0] is string form ? Format(form, call, values) : null, takesNull: true);
+    }
+
+    private static void AddCharacterFunctions(PgFunctions all)
+    {
         all.Add("lower(text) text", (string text) => text.ToLowerInvariant());
         all.Add("upper(text) text", (string text) => text.ToUpperInvariant());
-        all.Add("initcap(text) text", (string text) => string.Concat(
-            text.Select(
-                (letter, at) => at > 0 && char.IsLetterOrDigit(text[at - 1]) ? char.ToLowerInvariant(letter) : char.ToUpperInvariant(letter))));
+        all.Add<string>("initcap(text) text", CapitalizeWords);
         all.Add("length|char_length|character_length(text) int4", (string text) => CodePoints.Count(text));
         all.Add("octet_length(text) int4", (string text) => Encoding.UTF8.GetByteCount(text));
         all.Add("bit_length(text) int4", (string text) => 8 * Encoding.UTF8.GetByteCount(text));
         all.Add("ascii(text) int4", (string text) => text.EnumerateRunes().FirstOrDefault().Value);
-        all.Add("chr(int4) text", (int point) => point > 0 && Rune.IsValid(point)
-            ? char.ConvertFromUtf32(point)
-            : throw SqlError.Of(SqlError.ProgramLimitExceeded, $"{point} is not the code point of a character that a text can hold"));
+        all.Add<int>("chr(int4) text", ConvertCodePoint);
+    }
+
+    private static void AddSubstringFunctions(PgFunctions all)
+    {
         all.Add("substring|substr(text, int4) text", (string text, int from) => CodePoints.Part(text, from - 1L, long.MaxValue));
         all.Add("substring|substr(text, int4, int4) text", (string text, int from, int count) =>
             CodePoints.Part(text, from - 1L, EndOf(from, count)));
         all.Add("overlay(text, text, int4) text", (string text, string part, int from) => Overlay(text, part, from, CodePoints.Count(part)));
         all.Add<string, string, int, int>("overlay(text, text, int4, int4) text", Overlay);
-        all.Add("left(text, int4) text", (string text, int count) => CodePoints.Part(text, 0, count < 0 ? CodePoints.Count(text) + count : count));
+        all.Add("left(text, int4) text", (string text, int count) =>
+        {
+            var end = count < 0 ? CodePoints.Count(text) + count : count;
+            return CodePoints.Part(text, 0, end);
+        });
         all.Add("right(text, int4) text", (string text, int count) =>
-            CodePoints.Part(text, count < 0 ? -(long)count : CodePoints.Count(text) - count, long.MaxValue));
-        all.Add("position|strpos(text, text) int4", (string text, string wanted) =>
-            text.IndexOf(wanted, StringComparison.Ordinal) is >= 0 and var at ? CodePoints.Count(text.AsSpan(0, at)) + 1 : 0);
+        {
+            var start = count < 0 ? -(long)count : CodePoints.Count(text) - count;
+            return CodePoints.Part(text, start, long.MaxValue);
+        });
+        all.Add("position|strpos(text, text) int4", (string text, string substring) =>
+        {
+            var index = text.IndexOf(substring, StringComparison.Ordinal);
+            return index < 0 ? 0 : CodePoints.Count(text.AsSpan(0, index)) + 1;
+        });
         foreach (var name in new[] { "starts_with", "^@" })
         {
             all.Add($"{name}(text, text) bool", (string text, string start) => text.StartsWith(start, StringComparison.Ordinal));
         }
+    }
 
+    private static void AddEditingFunctions(PgFunctions all)
+    {
         foreach (var (name, isLeft, isRight) in new[] { ("ltrim", true, false), ("rtrim", false, true), ("btrim", true, true) })
         {
             all.Add($"{name}(text) text", (string text) => Trim(text, " ", isLeft, isRight));
-            all.Add($"{name}(text, text) text", (string text, string signs) => Trim(text, signs, isLeft, isRight));
+            all.Add($"{name}(text, text) text", (string text, string characters) => Trim(text, characters, isLeft, isRight));
         }
 
         foreach (var (name, isLeft) in new[] { ("lpad", true), ("rpad", false) })
@@ -60,12 +86,14 @@ internal static partial class PgTextFunctions
 
         all.Add<string, int>("repeat(text, int4) text", Repeat);
         all.Add("reverse(text) text", (string text) => string.Concat(text.EnumerateRunes().Reverse()));
-        all.Add("replace(text, text, text) text", (string text, string old, string with) =>
-            old.Length == 0 ? text : Join(with, Allocations.Split(text, old)));
+        all.Add("replace(text, text, text) text", (string text, string old, string replacement) =>
+            old.Length == 0 ? text : Join(replacement, Allocations.Split(text, old)));
         all.Add<string, string, string>("translate(text, text, text) text", Translate);
-        all.Add("split_part(text, text, int4) text", (string text, string sign, int number) => number == 0
-            ? throw SqlError.Of(SqlError.InvalidParameterValue, "fields are counted from 1, or from -1 at the end; there is no field 0")
-            : ItemAt(Allocations.Split(text, sign), number));
+        all.Add<string, string, int>("split_part(text, text, int4) text", SplitPart);
+    }
+
+    private static void AddConversionFunctions(PgFunctions all)
+    {
         foreach (var (name, result) in new[] { ("string_to_array", "text[]"), ("string_to_table", "setof text") })
         {
             all.Define($"{name}(text, text) {result}", (_, values) => Split(values), takesNull: true);
@@ -94,20 +122,47 @@ internal static partial class PgTextFunctions
     }
 
     /// <summary>Joins texts, unless the result would be too long.</summary>
-    public static string Join(string sign, IReadOnlyList<string> parts)
+    public static string Join(string separator, IReadOnlyList<string> parts)
     {
-        PgText.CheckLength(parts.Sum(part => (long)part.Length + sign.Length) - sign.Length);
-        return string.Join(sign, parts);
+        PgText.CheckLength(parts.Sum(part => (long)part.Length + separator.Length) - separator.Length);
+        return string.Join(separator, parts);
+    }
+
+    private static string CapitalizeWords(string text) => string.Concat(text.Select((letter, index) =>
+    {
+        var isInsideWord = index > 0 && char.IsLetterOrDigit(text[index - 1]);
+        return isInsideWord ? char.ToLowerInvariant(letter) : char.ToUpperInvariant(letter);
+    }));
+
+    private static string ConvertCodePoint(int point)
+    {
+        if (point <= 0 || !Rune.IsValid(point))
+        {
+            throw SqlError.Of(SqlError.ProgramLimitExceeded, $"{point} is not the code point of a character that a text can hold");
+        }
+
+        return char.ConvertFromUtf32(point);
     }
 
     /// <param name="number">Counts from 1 at the start, or from -1 at the end.</param>
-    private static string ItemAt(string[] parts, int number) => parts.ElementAtOrDefault(number > 0 ? number - 1 : parts.Length + number) ?? "";
+    private static string SplitPart(string text, string separator, int number)
+    {
+        if (number == 0)
+        {
+            throw SqlError.Of(SqlError.InvalidParameterValue, "fields are counted from 1, or from -1 at the end; there is no field 0");
+        }
+
+        var parts = Allocations.Split(text, separator);
+        var index = number > 0 ? number - 1 : parts.Length + number;
+        return parts.ElementAtOrDefault(index) ?? "";
+    }
 
     /// <summary>An argument as a cast to text gives it.</summary>
     private static string? AsText(PgCall call, object?[] values, int index) => values[index] switch
     {
         null => null,
-        bool flag => flag ? "true" : "false",
+        true => "true",
+        false => "false",
         string text => call.Types[index] == PgTypes.Bpchar ? text.TrimEnd(' ') : text,
         var value => PgText.Format(value, call.Types[index], call.Context),
     };
@@ -117,31 +172,67 @@ internal static partial class PgTextFunctions
         [.. values.Index().Skip(from).Where(entry => entry.Item is not null).Select(
             entry => PgText.Format(entry.Item!, call.Types[entry.Index], call.Context))];
 
-    private static string? JoinItems(PgCall call, object?[] values) => values is [IList items, string sign, ..]
-        ? Join(sign, [.. items.Cast<object?>()
-            .Select(item => item is null ? (string?)values.ElementAtOrDefault(2) : PgText.Format(item, PgTypes.ItemOf(call.Types[0])!, call.Context))
-            .OfType<string>()])
-        : null;
+    private static string? JoinItems(PgCall call, object?[] values)
+    {
+        if (values is not [IList items, string separator, ..])
+        {
+            return null;
+        }
 
-    private static List<object?>? Split(object?[] values) => values[0] is not string text ? null
-        : text.Length == 0 ? []
-        : [.. (values[1] is string sign ? Allocations.Split(text, sign) : Allocations.Characters(text))
-            .Select(part => part.Equals(values.ElementAtOrDefault(2)) ? null : part)];
+        // Null items are skipped, unless the third argument gives a text for them.
+        var nullText = (string?)values.ElementAtOrDefault(2);
+        var itemType = PgTypes.ItemOf(call.Types[0])!;
+        var texts = items.Cast<object?>().Select(item => item is null ? nullText : PgText.Format(item, itemType, call.Context));
+        return Join(separator, [.. texts.OfType<string>()]);
+    }
 
-    private static string Overlay(string text, string part, int from, int count) =>
-        Join("", [CodePoints.Part(text, 0, EndOf(1, Math.Max(from, 0) - 1)), part, CodePoints.Part(text, from - 1L + count, long.MaxValue)]);
+    private static List<object?>? Split(object?[] values)
+    {
+        if (values[0] is not string text)
+        {
+            return null;
+        }
 
-    private static string Trim(string text, string signs, bool isLeft, bool isRight)
+        if (text.Length == 0)
+        {
+            return [];
+        }
+
+        var nullText = values.ElementAtOrDefault(2);
+        var parts = values[1] is string separator ? Allocations.Split(text, separator) : Allocations.Characters(text);
+        return [.. parts.Select(part => part.Equals(nullText) ? null : part)];
+    }
+
+    private static string Overlay(string text, string part, int from, int count)
+    {
+        var prefix = CodePoints.Part(text, 0, EndOf(1, Math.Max(from, 0) - 1));
+        var suffix = CodePoints.Part(text, from - 1L + count, long.MaxValue);
+        return Join("", [prefix, part, suffix]);
+    }
+
+    private static string Trim(string text, string characters, bool isLeft, bool isRight)
     {
         var rest = text.AsSpan();
-        var wanted = signs.EnumerateRunes().ToList();
-        while (isLeft && !rest.IsEmpty && Rune.DecodeFromUtf16(rest, out var first, out var length) is var _ && wanted.Contains(first))
+        var runesToTrim = characters.EnumerateRunes().ToList();
+        while (isLeft && !rest.IsEmpty)
         {
+            Rune.DecodeFromUtf16(rest, out var first, out var length);
+            if (!runesToTrim.Contains(first))
+            {
+                break;
+            }
+
             rest = rest[length..];
         }
 
-        while (isRight && !rest.IsEmpty && Rune.DecodeLastFromUtf16(rest, out var last, out var length) is var _ && wanted.Contains(last))
+        while (isRight && !rest.IsEmpty)
         {
+            Rune.DecodeLastFromUtf16(rest, out var last, out var length);
+            if (!runesToTrim.Contains(last))
+            {
+                break;
+            }
+
             rest = rest[..^length];
         }
 
@@ -164,34 +255,52 @@ internal static partial class PgTextFunctions
 
         PgText.CheckLength(length);
         CallGuard.Reserve(3L * sizeof(char) * length);
-        var padding = CodePoints.Part(Repeat(fill, (int)((missing - 1) / CodePoints.Count(fill)) + 1), 0, missing);
+        var repetitions = (int)((missing - 1) / CodePoints.Count(fill)) + 1;
+        var padding = CodePoints.Part(Repeat(fill, repetitions), 0, missing);
         return isLeft ? padding + text : text + padding;
     }
 
     private static string Translate(string text, string from, string to)
     {
-        var others = to.EnumerateRunes().Select(letter => letter.ToString()).ToList();
-        var letters = new Dictionary<Rune, string>();
+        var targetLetters = to.EnumerateRunes().Select(letter => letter.ToString()).ToList();
+        var replacements = new Dictionary<Rune, string>();
         foreach (var (index, letter) in from.EnumerateRunes().Index())
         {
-            letters.TryAdd(letter, others.ElementAtOrDefault(index) ?? "");
+            replacements.TryAdd(letter, targetLetters.ElementAtOrDefault(index) ?? "");
         }
 
-        return string.Concat(text.EnumerateRunes().Select(letter => letters.GetValueOrDefault(letter) ?? letter.ToString()));
+        return string.Concat(text.EnumerateRunes().Select(letter => replacements.GetValueOrDefault(letter) ?? letter.ToString()));
     }
 
-    private static string Literal(string? text) => text is null ? "NULL"
-        : $"{(text.Contains('\\', StringComparison.Ordinal) ? "E" : "")}'"
-            + $"{text.Replace("'", "''", StringComparison.Ordinal).Replace(@"\", @"\\", StringComparison.Ordinal)}'";
+    private static string Literal(string? text)
+    {
+        if (text is null)
+        {
+            return "NULL";
+        }
+
+        var prefix = text.Contains('\\', StringComparison.Ordinal) ? "E" : "";
+        var escaped = text.Replace("'", "''", StringComparison.Ordinal).Replace(@"\", @"\\", StringComparison.Ordinal);
+        return $"{prefix}'{escaped}'";
+    }
 
     private static List<object?> Identifiers(string text)
     {
         var tokens = PgLexer.Scan(text).SkipLast(1).ToList();
-        return tokens.Count % 2 == 1
-            && tokens.Index().All(entry => entry.Index % 2 == 1 ? entry.Item.Is(".") : entry.Item.Kind is TokenKind.Word or TokenKind.QuotedName)
-            ? [.. tokens.Where(token => !token.Is(".")).Select(
-                token => token.Kind == TokenKind.Word ? text[token.Start..token.End].ToLowerInvariant() : token.Text)]
-            : throw SqlError.Of(SqlError.InvalidParameterValue, $"\"{text}\" cannot be read as a name, or as names with dots between them");
+        var endsWithName = tokens.Count % 2 == 1;
+        if (!endsWithName || !tokens.Index().All(entry => IsExpectedToken(entry.Item, entry.Index)))
+        {
+            throw SqlError.Of(SqlError.InvalidParameterValue, $"\"{text}\" cannot be read as a name, or as names with dots between them");
+        }
+
+        return [.. tokens.Where(token => !token.Is(".")).Select(GetName)];
+
+        // Names and dots alternate.
+        static bool IsExpectedToken(Token token, int index) =>
+            index % 2 == 1 ? token.Is(".") : token.Kind is TokenKind.Word or TokenKind.QuotedName;
+
+        string GetName(Token token) =>
+            token.Kind == TokenKind.Word ? text[token.Start..token.End].ToLowerInvariant() : token.Text;
     }
 
     private static string Format(string form, PgCall call, object?[] values)
@@ -205,11 +314,14 @@ internal static partial class PgTextFunctions
                 return "%";
             }
 
-            index = match.Groups["index"].Success ? int.Parse(match.Groups["index"].ValueSpan, CultureInfo.InvariantCulture) : index + 1;
-            var text = index < 1 || index >= values.Length ? throw SqlError.Of(SqlError.InvalidParameterValue,
-                "the pattern of format() has more placeholders than there are values")
-                : values[index] is { } value ? PgText.Format(value, call.Types[index], call.Context)
-                : null;
+            var position = match.Groups["index"];
+            index = position.Success ? int.Parse(position.ValueSpan, CultureInfo.InvariantCulture) : index + 1;
+            if (index < 1 || index >= values.Length)
+            {
+                throw SqlError.Of(SqlError.InvalidParameterValue, "the pattern of format() has more placeholders than there are values");
+            }
+
+            var text = values[index] is { } value ? PgText.Format(value, call.Types[index], call.Context) : null;
             text = match.Groups["kind"].Value switch
             {
                 "s" => text ?? "",
@@ -222,7 +334,8 @@ internal static partial class PgTextFunctions
             CallGuard.Reserve(values[index] is string ? Sizes.Of(text) : (int)Growth.Usual * Sizes.Of(values[index]));
             var width = int.Parse("0" + match.Groups["width"].Value, CultureInfo.InvariantCulture);
             text = Pad(text, Math.Max(width, CodePoints.Count(text)), " ", isLeft: !match.Groups["left"].Success);
-            PgText.CheckLength(length += text.Length);
+            length += text.Length;
+            PgText.CheckLength(length);
             return text;
         });
     }

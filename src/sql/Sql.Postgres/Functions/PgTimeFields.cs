@@ -2,7 +2,7 @@ using Milena.Sql.Functions;
 
 namespace Milena.Sql.Postgres.Functions;
 
-/// <summary>Extracts fields of times and intervals, and cuts them to a field.</summary>
+/// <summary>Extracts fields of times and intervals, and truncates them to a field.</summary>
 internal static class PgTimeFields
 {
     private static readonly Cache<string> Units = new(Interval.UnitOf);
@@ -27,17 +27,7 @@ internal static class PgTimeFields
             return null;
         }
 
-        var offset = type == PgTypes.TimestampTz ? PgZones.OffsetAt(micros, zone) : default(long?);
-        var local = micros + (offset ?? 0);
-        return unit switch
-        {
-            "epoch" => type == SqlType.Date ? micros / PgTimes.Second : micros * 0.000001m,
-            "timezone" => offset / PgTimes.Second,
-            "timezone_hour" => offset / PgTimes.Hour,
-            "timezone_minute" => offset % PgTimes.Hour / PgTimes.Minute,
-            _ when type == SqlType.Time => OfTime(unit, micros),
-            _ => (type == SqlType.Date ? null : OfTime(unit, PgTimes.TimeOf(local))) ?? OfDate(unit, PgTimes.DateOf(local)),
-        } ?? throw Unknown(field, type);
+        return ExtractFromFiniteTime(unit, micros, type, zone) ?? throw Unknown(field, type);
     }
 
     /// <param name="zone">Null for a timestamp without time zone.</param>
@@ -50,7 +40,7 @@ internal static class PgTimeFields
             return timestamp;
         }
 
-        // Within a day the offset stays, so that the hour which the clocks show twice remains two hours.
+        // Units below a day keep the UTC offset, so that the repeated hour at the end of DST remains two distinct hours.
         var local = zone is null ? micros : PgZones.ToLocal(micros, zone);
         if (SizeOf(unit) is { } size)
         {
@@ -77,11 +67,47 @@ internal static class PgTimeFields
     public static Interval Truncate(string field, Interval span)
     {
         var unit = Units.Get(field);
-        var months = unit switch { "month" => 1, "quarter" => 3, "year" => 12, "decade" => 120, "century" => 1200, "millennium" => 12_000, _ => 0 };
-        return SizeOf(unit) is { } size ? span with { Micros = span.Micros - (span.Micros % size) }
-            : unit == "day" ? span with { Micros = 0 }
-            : months > 0 ? new Interval(span.Months - (span.Months % months), 0, 0)
-            : throw Unknown(field, PgTypes.Interval);
+        if (SizeOf(unit) is { } size)
+        {
+            return span with { Micros = span.Micros - (span.Micros % size) };
+        }
+
+        if (unit == "day")
+        {
+            return span with { Micros = 0 };
+        }
+
+        var monthsPerUnit = unit switch
+        {
+            "month" => 1,
+            "quarter" => 3,
+            "year" => 12,
+            "decade" => 120,
+            "century" => 1200,
+            "millennium" => 12_000,
+            _ => throw Unknown(field, PgTypes.Interval),
+        };
+        return new Interval(span.Months - (span.Months % monthsPerUnit), 0, 0);
+    }
+
+    /// <returns>Null if the type has no such field.</returns>
+    private static decimal? ExtractFromFiniteTime(string unit, long micros, SqlType type, TimeZoneInfo zone)
+    {
+        var hasZone = type == PgTypes.TimestampTz;
+        var offset = hasZone ? PgZones.OffsetAt(micros, zone) : 0;
+        var local = micros + offset;
+        return unit switch
+        {
+            "epoch" when type == SqlType.Date => micros / PgTimes.Second,
+            "epoch" => micros * 0.000001m,
+            "timezone" or "timezone_hour" or "timezone_minute" when !hasZone => null,
+            "timezone" => offset / PgTimes.Second,
+            "timezone_hour" => offset / PgTimes.Hour,
+            "timezone_minute" => offset % PgTimes.Hour / PgTimes.Minute,
+            _ when type == SqlType.Time => OfTime(unit, micros),
+            _ when type == SqlType.Date => OfDate(unit, PgTimes.DateOf(local)),
+            _ => OfTime(unit, PgTimes.TimeOf(local)) ?? OfDate(unit, PgTimes.DateOf(local)),
+        };
     }
 
     private static long? SizeOf(string unit) => unit switch
@@ -107,22 +133,22 @@ internal static class PgTimeFields
     private static decimal? OfDate(string unit, int days)
     {
         // There is no year, century or millennium 0.
-        static int Counted(int year, int size) => year > 0 ? (year + size - 1) / size : -((size - year) / size);
+        static int GetPeriodNumber(int year, int size) => year > 0 ? (year + size - 1) / size : -((size - year) / size);
         var (year, month, day) = PgTimes.PartsOf(days);
         return unit switch
         {
             "day" => day,
             "month" => month,
             "quarter" => (month + 2) / 3,
-            "year" => Counted(year, 1),
+            "year" => GetPeriodNumber(year, 1),
             "decade" => (year - PgTimes.Modulo(year, 10)) / 10,
-            "century" => Counted(year, 100),
-            "millennium" => Counted(year, 1000),
+            "century" => GetPeriodNumber(year, 100),
+            "millennium" => GetPeriodNumber(year, 1000),
             "dow" => PgTimes.WeekdayOf(days),
             "isodow" => ((PgTimes.WeekdayOf(days) + 6) % 7) + 1,
             "doy" => days - PgTimes.DateOf(year, 1, 1) + 1,
             "week" => PgTimes.WeekOf(days).Week,
-            "isoyear" => Counted(PgTimes.WeekOf(days).Year, 1),
+            "isoyear" => GetPeriodNumber(PgTimes.WeekOf(days).Year, 1),
             _ => null,
         };
     }
@@ -143,8 +169,12 @@ internal static class PgTimeFields
     private static SqlException Unknown(string field, SqlType type)
     {
         var unit = Units.Get(field);
-        return SizeOf(unit) is not null || OfDate(unit, 0) is not null || unit.StartsWith("timezone", StringComparison.Ordinal)
-            ? SqlError.Of(SqlError.FeatureNotSupported, $"unit \"{field}\" not supported for type {PgTypes.Display(type)}")
-            : SqlError.Of(SqlError.InvalidParameterValue, $"unit \"{field}\" not recognized for type {PgTypes.Display(type)}");
+        var isKnownUnit = SizeOf(unit) is not null || OfDate(unit, 0) is not null || unit.StartsWith("timezone", StringComparison.Ordinal);
+        if (isKnownUnit)
+        {
+            return SqlError.Of(SqlError.FeatureNotSupported, $"unit \"{field}\" not supported for type {PgTypes.Display(type)}");
+        }
+
+        return SqlError.Of(SqlError.InvalidParameterValue, $"unit \"{field}\" not recognized for type {PgTypes.Display(type)}");
     }
 }

@@ -3,7 +3,18 @@ namespace Milena.Sql.Postgres.Functions;
 /// <summary>PostgreSQL's functions of dates, times and intervals.</summary>
 internal static class PgTimeFunctions
 {
+    /// <summary>About the most seconds that fit into a <see cref="long"/> of microseconds.</summary>
+    private const double MaxEpochSeconds = 9.2e12;
+
     public static void AddTo(PgFunctions all)
+    {
+        AddFieldExtraction(all);
+        AddTimestampFunctions(all);
+        AddConversions(all);
+        AddConstructors(all);
+    }
+
+    private static void AddFieldExtraction(PgFunctions all)
     {
         foreach (var type in new[] { "timestamptz", "timestamp", "date", "time", "interval" })
         {
@@ -19,31 +30,39 @@ internal static class PgTimeFunctions
         all.Define(
             "date_part(text, date) float8",
             (call, values) => Part((string)values[0]!, PgTimes.Timestamp(PgTimes.MicrosOfDate((int)values[1]!)), SqlType.Timestamp, call.Zone));
+    }
+
+    private static void AddTimestampFunctions(PgFunctions all)
+    {
         foreach (var type in new[] { "timestamptz", "timestamp" })
         {
-            TimeZoneInfo? ZoneOf(PgCall call) => type == "timestamp" ? null : call.Zone;
-            long Local(PgCall call, object? time) =>
-                ZoneOf(call) is { } zone ? PgZones.ToLocal(PgTimes.MicrosOf(time!), zone) : PgTimes.MicrosOf(time!);
-            all.Define($"date_trunc(text, {type}) {type}", (call, values) => PgTimeFields.Truncate((string)values[0]!, values[1]!, ZoneOf(call)));
+            TimeZoneInfo? GetZone(PgCall call) => type == "timestamp" ? null : call.Zone;
+            long ToLocalMicros(PgCall call, object? time) =>
+                GetZone(call) is { } zone ? PgZones.ToLocal(PgTimes.MicrosOf(time!), zone) : PgTimes.MicrosOf(time!);
+            all.Define($"date_trunc(text, {type}) {type}", (call, values) => PgTimeFields.Truncate((string)values[0]!, values[1]!, GetZone(call)));
             all.Add<Interval, object, object>($"date_bin(interval, {type}, {type}) {type}", Bin);
-            all.Define($"age({type}, {type}) interval", (call, values) => Age(Local(call, values[0]), Local(call, values[1])));
+            all.Define($"age({type}, {type}) interval", (call, values) => Age(ToLocalMicros(call, values[0]), ToLocalMicros(call, values[1])));
             all.Define($"age({type}) interval", (call, values) =>
-                Age(PgTimes.DateOf(PgSessionFunctions.Local(call)) * PgTimes.Day, Local(call, values[0])));
+                Age(PgTimes.DateOf(PgSessionFunctions.Local(call)) * PgTimes.Day, ToLocalMicros(call, values[0])));
             all.Add($"isfinite({type}) bool", (object time) => !PgTimes.IsInfinite(PgTimes.MicrosOf(time)));
             all.Define($"to_char({type}, text) text", (call, values) =>
-                PgTimePattern.Format(PgTimes.MicrosOf(values[0]!), ZoneOf(call), (string)values[1]!));
+                PgTimePattern.Format(PgTimes.MicrosOf(values[0]!), GetZone(call), (string)values[1]!));
         }
 
         all.Add("isfinite(date) bool", (int date) => !PgTimes.IsInfiniteDate(date));
         all.Add("date_trunc(text, timestamptz, text) timestamptz", (string field, object time, string zone) =>
             PgTimeFields.Truncate(field, time, PgZones.OfTime(zone)));
         all.Add("date_trunc(text, interval) interval", (string field, Interval span) => PgTimeFields.Truncate(field, span));
+    }
+
+    private static void AddConversions(PgFunctions all)
+    {
         all.Add("timezone(text, timestamptz) timestamp", (string zone, object time) =>
             PgTimes.Timestamp(PgZones.ToLocal(PgTimes.MicrosOf(time), PgZones.OfTime(zone))));
         all.Add("timezone(text, timestamp) timestamptz", (string zone, object time) =>
             PgTimes.Timestamp(PgZones.ToUtc(PgTimes.MicrosOf(time), PgZones.OfTime(zone))));
-        all.Add("timezone(interval, timestamptz) timestamp", (Interval east, object time) => PgTimes.Add(time, Offset(east), null));
-        all.Add("timezone(interval, timestamp) timestamptz", (Interval east, object time) => PgTimes.Add(time, -Offset(east), null));
+        all.Add("timezone(interval, timestamptz) timestamp", (Interval offset, object time) => PgTimes.Add(time, Offset(offset), null));
+        all.Add("timezone(interval, timestamp) timestamptz", (Interval offset, object time) => PgTimes.Add(time, -Offset(offset), null));
         all.Add("to_char(interval, text) text", (Interval span, string pattern) => PgTimePattern.Format(span, pattern));
         all.Add<double>("to_timestamp(float8) timestamptz", OfEpoch);
         all.Define("to_timestamp(text, text) timestamptz", (call, values) =>
@@ -52,6 +71,10 @@ internal static class PgTimeFunctions
             return PgTimes.Timestamp(offset is null ? PgZones.ToUtc(local, call.Zone) : local - offset.Value);
         });
         all.Add("to_date(text, text) date", (string text, string pattern) => PgTimes.DateOf(PgTimePattern.Parse(text, pattern).Local));
+    }
+
+    private static void AddConstructors(PgFunctions all)
+    {
         all.Define("make_date(int4, int4, int4) date", (_, values) => DateOf(values));
         all.Define("make_time(int4, int4, float8) time", (_, values) => PgTimes.Time(TimeOf(values)));
         const string Parts = "int4, int4, int4, int4, int4, float8";
@@ -60,39 +83,79 @@ internal static class PgTimeFunctions
         all.Define(
             $"make_timestamptz({Parts}, text) timestamptz",
             (call, values) => PgText.Parse($"{PgTimeTexts.OfTimestamp(LocalOf(values), null)} {values[6]}", PgTypes.TimestampTz, call.Context));
-        all.Define($"make_interval(int4, {Parts}) interval", (_, values) => checked(new Interval(
-            ((int)values[0]! * 12) + (int)values[1]!,
-            ((int)values[2]! * 7) + (int)values[3]!,
-            ((int)values[4]! * PgTimes.Hour) + ((int)values[5]! * PgTimes.Minute) + (long)Math.Round((double)values[6]! * PgTimes.Second))));
+        all.Define($"make_interval(int4, {Parts}) interval", (_, values) => MakeInterval(values));
+    }
+
+    /// <param name="parts">Years, months, weeks, days, hours, minutes and seconds.</param>
+    private static Interval MakeInterval(object?[] parts)
+    {
+        checked
+        {
+            var months = ((int)parts[0]! * 12) + (int)parts[1]!;
+            var days = ((int)parts[2]! * 7) + (int)parts[3]!;
+            var micros = ((int)parts[4]! * PgTimes.Hour)
+                + ((int)parts[5]! * PgTimes.Minute)
+                + (long)Math.Round((double)parts[6]! * PgTimes.Second);
+            return new Interval(months, days, micros);
+        }
     }
 
     private static double? Part(string field, object value, SqlType type, TimeZoneInfo zone) =>
         PgTimeFields.Extract(field, value, type, zone) is { } part ? PgCasts.ToDouble(part) : null;
 
-    private static Interval Offset(Interval east)
+    private static Interval Offset(Interval offset)
     {
-        if (east is not { Months: 0, Days: 0 })
+        if (offset is not { Months: 0, Days: 0 })
         {
             throw SqlError.Of(SqlError.InvalidParameterValue,
-                $"the offset \"{east}\" has days or months; a time zone takes hours, minutes and seconds");
+                $"the offset \"{offset}\" has days or months; a time zone takes hours, minutes and seconds");
         }
 
-        return east;
+        return offset;
     }
 
-    private static object OfEpoch(double seconds) => double.IsInfinity(seconds) ? PgTimes.Timestamp(seconds > 0 ? long.MaxValue : long.MinValue)
-        : Math.Abs(seconds) < 9.2e12 ? PgTimes.Timestamp(((long)seconds * PgTimes.Second) + (long)Math.Round(seconds % 1 * PgTimes.Second))
-        : throw PgTimes.OutOfRange("timestamp");
+    private static object OfEpoch(double seconds)
+    {
+        if (double.IsInfinity(seconds))
+        {
+            return PgTimes.Timestamp(seconds > 0 ? long.MaxValue : long.MinValue);
+        }
 
-    private static int DateOf(object?[] parts) => (int)parts[0]! is not 0 and var year
-        ? PgTimes.DateOf(year < 0 ? year + 1 : year, (int)parts[1]!, (int)parts[2]!)
-        : throw PgTimes.OutOfRange("date field value");
+        if (double.IsNaN(seconds) || Math.Abs(seconds) >= MaxEpochSeconds)
+        {
+            throw PgTimes.OutOfRange("timestamp");
+        }
 
-    private static long TimeOf(object?[] parts) =>
-        parts is [int hour and >= 0 and <= 24, int minute and >= 0 and < 60, double second and >= 0 and <= 60]
-            && (hour * PgTimes.Hour) + (minute * PgTimes.Minute) + (long)Math.Round(second * PgTimes.Second) is <= PgTimes.Day and var micros
-                ? micros
-                : throw PgTimes.OutOfRange("time field value");
+        var fractionMicros = (long)Math.Round(seconds % 1 * PgTimes.Second);
+        return PgTimes.Timestamp(((long)seconds * PgTimes.Second) + fractionMicros);
+    }
+
+    private static int DateOf(object?[] parts)
+    {
+        var year = (int)parts[0]!;
+        if (year == 0)
+        {
+            throw PgTimes.OutOfRange("date field value");
+        }
+
+        // The argument -1 means 1 BC, which is the astronomical year 0.
+        var astronomicalYear = year < 0 ? year + 1 : year;
+        return PgTimes.DateOf(astronomicalYear, (int)parts[1]!, (int)parts[2]!);
+    }
+
+    private static long TimeOf(object?[] parts)
+    {
+        if (parts is [int hour and >= 0 and <= 24, int minute and >= 0 and < 60, double second and >= 0 and <= 60])
+        {
+            var micros = (hour * PgTimes.Hour) + (minute * PgTimes.Minute) + (long)Math.Round(second * PgTimes.Second);
+            if (micros <= PgTimes.Day)
+            {
+                return micros;
+            }
+        }
+
+        throw PgTimes.OutOfRange("time field value");
+    }
 
     private static long LocalOf(object?[] parts) => (DateOf(parts) * PgTimes.Day) + TimeOf(parts[3..6]);
 
@@ -103,14 +166,25 @@ internal static class PgTimeFunctions
             throw SqlError.Of(SqlError.FeatureNotSupported, "date_bin needs a stride of fixed length; for months and years use date_trunc");
         }
 
-        var size = stride.Span > 0
-            ? checked((long)stride.Span)
-            : throw SqlError.Of(SqlError.DatetimeFieldOverflow, "date_bin needs a positive stride");
+        if (stride.Span <= 0)
+        {
+            throw SqlError.Of(SqlError.DatetimeFieldOverflow, "date_bin needs a positive stride");
+        }
+
+        var size = checked((long)stride.Span);
         var micros = PgTimes.MicrosOf(time);
         var start = PgTimes.MicrosOf(origin);
-        return PgTimes.IsInfinite(micros) ? time
-            : PgTimes.IsInfinite(start) ? throw PgTimes.OutOfRange("origin")
-            : PgTimes.Timestamp(checked(micros - PgTimes.Modulo(micros - start, size)));
+        if (PgTimes.IsInfinite(micros))
+        {
+            return time;
+        }
+
+        if (PgTimes.IsInfinite(start))
+        {
+            throw PgTimes.OutOfRange("origin");
+        }
+
+        return PgTimes.Timestamp(checked(micros - PgTimes.Modulo(micros - start, size)));
     }
 
     /// <summary>Subtracts field by field. Missing days are borrowed from the month of the earlier time.</summary>
@@ -129,8 +203,19 @@ internal static class PgTimeFunctions
         var to = PgTimes.PartsOf(PgTimes.DateOf(later));
         var from = PgTimes.PartsOf(PgTimes.DateOf(earlier));
         var micros = PgTimes.TimeOf(later) - PgTimes.TimeOf(earlier);
-        var days = to.Day - from.Day - (micros < 0 ? 1 : 0);
-        var months = ((to.Year - from.Year) * 12) + to.Month - from.Month - (days < 0 ? 1 : 0);
-        return new Interval(months, days < 0 ? days + PgTimes.DaysIn(from.Year, from.Month) : days, PgTimes.TimeOf(micros));
+        var days = to.Day - from.Day;
+        var months = ((to.Year - from.Year) * 12) + to.Month - from.Month;
+        if (micros < 0)
+        {
+            days--;
+        }
+
+        if (days < 0)
+        {
+            months--;
+            days += PgTimes.DaysIn(from.Year, from.Month);
+        }
+
+        return new Interval(months, days, PgTimes.TimeOf(micros));
     }
 }

@@ -3,30 +3,30 @@ namespace Milena.Sql.Postgres.Functions;
 /// <summary>PostgreSQL's arithmetic with dates, times and intervals.</summary>
 internal static class PgTimeOperators
 {
+    private const int DaysPerMonth = 30;
+
     public static void AddTo(PgFunctions all)
     {
-        void Sum(string left, string right, string result, Func<PgCall, object, object, object> add)
+        void DefineAddition(string left, string right, string result, Func<PgCall, object, object, object> add)
         {
             all.Define($"+({left}, {right}) {result}", (call, values) => add(call, values[0]!, values[1]!));
             all.Define($"+({right}, {left}) {result}", (call, values) => add(call, values[1]!, values[0]!));
         }
 
-        void Shift(string type, string result, Func<PgCall, object, Interval, object> add)
+        void DefineIntervalShift(string type, string result, Func<PgCall, object, Interval, object> add)
         {
-            Sum(type, "interval", result, (call, time, span) => add(call, time, (Interval)span));
+            DefineAddition(type, "interval", result, (call, time, span) => add(call, time, (Interval)span));
             all.Define($"-({type}, interval) {result}", (call, values) => add(call, values[0]!, -(Interval)values[1]!));
         }
 
-        Shift("timestamptz", "timestamptz", (call, time, span) => PgTimes.Add(time, span, call.Zone));
-        Shift("timestamp", "timestamp", (_, time, span) => PgTimes.Add(time, span, null));
-        Shift("date", "timestamp", (_, date, span) => PgTimes.Add(Midnight(date), span, null));
-        Shift("time", "time", (_, time, span) => PgTimes.Time(PgTimes.TimeOf(PgTimes.MicrosOf(time) + (span.Micros % PgTimes.Day))));
-        Sum("date", "int4", "date", (_, date, days) => Later((int)date, (int)days));
-        Sum("date", "time", "timestamp", (_, date, time) => PgTimes.Add(Midnight(date), new Interval(0, 0, PgTimes.MicrosOf(time)), null));
+        DefineIntervalShift("timestamptz", "timestamptz", (call, time, span) => PgTimes.Add(time, span, call.Zone));
+        DefineIntervalShift("timestamp", "timestamp", (_, time, span) => PgTimes.Add(time, span, null));
+        DefineIntervalShift("date", "timestamp", (_, date, span) => PgTimes.Add(Midnight(date), span, null));
+        DefineIntervalShift("time", "time", (_, time, span) => PgTimes.Time(PgTimes.TimeOf(PgTimes.MicrosOf(time) + (span.Micros % PgTimes.Day))));
+        DefineAddition("date", "int4", "date", (_, date, days) => Later((int)date, (int)days));
+        DefineAddition("date", "time", "timestamp", (_, date, time) => PgTimes.Add(Midnight(date), new Interval(0, 0, PgTimes.MicrosOf(time)), null));
         all.Add("-(date, int4) date", (int date, int days) => Later(date, -(long)days));
-        all.Add("-(date, date) int4", (int later, int earlier) => PgTimes.IsInfiniteDate(later) || PgTimes.IsInfiniteDate(earlier)
-            ? throw SqlError.Of(SqlError.DatetimeFieldOverflow, "cannot subtract infinite dates")
-            : later - earlier);
+        all.Add("-(date, date) int4", (int later, int earlier) => SubtractDates(later, earlier));
         all.Add<object, object>("-(timestamptz, timestamptz) interval", Difference);
         all.Add<object, object>("-(timestamp, timestamp) interval", Difference);
         all.Add("-(time, time) interval", (object later, object earlier) => new Interval(0, 0, PgTimes.MicrosOf(later) - PgTimes.MicrosOf(earlier)));
@@ -47,6 +47,16 @@ internal static class PgTimeOperators
 
     private static int Later(int date, long days) => PgTimes.IsInfiniteDate(date) ? date : PgTimes.Date(date + days);
 
+    private static int SubtractDates(int later, int earlier)
+    {
+        if (PgTimes.IsInfiniteDate(later) || PgTimes.IsInfiniteDate(earlier))
+        {
+            throw SqlError.Of(SqlError.DatetimeFieldOverflow, "cannot subtract infinite dates");
+        }
+
+        return later - earlier;
+    }
+
     private static Interval Difference(object later, object earlier)
     {
         var to = PgTimes.MicrosOf(later);
@@ -59,10 +69,15 @@ internal static class PgTimeOperators
         return Justified(new Interval(0, 0, checked(to - from)), hasMonths: false);
     }
 
-    /// <summary>The same span with less than a day in its time, and if it has months, with less than 30 days.</summary>
+    /// <summary>Carries each 24 hours into a day and, with <paramref name="hasMonths"/>, each 30 days into a month.</summary>
     private static Interval Justified(Interval span, bool hasMonths)
     {
         var (days, micros) = Int128.DivRem(span.Span, PgTimes.Day);
-        return checked(new Interval(hasMonths ? (int)(days / 30) : 0, (int)(hasMonths ? days % 30 : days), (long)micros));
+        if (hasMonths)
+        {
+            return checked(new Interval((int)(days / DaysPerMonth), (int)(days % DaysPerMonth), (long)micros));
+        }
+
+        return checked(new Interval(0, (int)days, (long)micros));
     }
 }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 using System.Text.RegularExpressions;
 using Milena.Sql.Functions;
 
@@ -8,9 +7,15 @@ namespace Milena.Sql.Postgres.Functions;
 /// <summary>The patterns of <c>to_char</c>, <c>to_date</c> and <c>to_timestamp</c>, such as <c>YYYY-MM-DD HH24:MI</c>, with English names.</summary>
 internal static partial class PgTimePattern
 {
-    private static readonly Cache<Part[]> Known = new(pattern => [.. Parts().Matches(pattern).Select(match => match.Groups["key"].Success
-        ? new Part(match.Groups["key"].Value.ToUpperInvariant(), match.Groups["key"].Value, !match.Groups["fm"].Success, match.Groups["th"].Value)
-        : new Part("", match.Value is ['\\', '"'] ? "\"" : match.Value.Trim('"'), true, ""))]);
+    private const long JulianDayOfUnixEpoch = 2_440_588;
+
+    /// <summary>As many digits as always fit into an <see cref="int"/>.</summary>
+    private const int MaxFieldDigits = 9;
+
+    /// <summary>The length of "September" and "Wednesday".</summary>
+    private const int LongestNameLength = 9;
+
+    private static readonly Cache<Part[]> Known = new(pattern => [.. Parts().Matches(pattern).Select(CreatePart)]);
 
     /// <param name="zone">Null for a timestamp without time zone.</param>
     /// <returns>Null for an infinite time or an empty pattern.</returns>
@@ -37,13 +42,15 @@ internal static partial class PgTimePattern
             "IW" => part.Number(PgTimes.WeekOf(days).Week, 2),
             "IYYY" or "IYY" or "IY" or "I" => part.Year(YearOfEra(PgTimes.WeekOf(days).Year)),
             "Q" => part.Number((month + 2) / 3, 1),
-            "CC" => part.Number(year > 0 ? (year + 99) / 100 : (year / 100) - 1, 2),
-            "J" => part.Number(days + 2_440_588L, 1),
+            "CC" => part.Number(GetCentury(year), 2),
+            "J" => part.Number(days + JulianDayOfUnixEpoch, 1),
             "BC" or "AD" => part.Cased(year > 0 ? "AD" : "BC"),
             "OF" => PgTimeTexts.OfOffset(offset),
             "TZH" => PgTimeTexts.OfOffset(offset)[..3],
             "TZM" => PgTimeTexts.OfOffset(offset, hasMinutes: true)[4..],
-            "TZ" => zone is null ? "" : zone.Equals(TimeZoneInfo.Utc) ? part.Cased("UTC") : PgTimeTexts.OfOffset(offset),
+            "TZ" when zone is null => "",
+            "TZ" when zone.Equals(TimeZoneInfo.Utc) => part.Cased("UTC"),
+            "TZ" => PgTimeTexts.OfOffset(offset),
             _ => Common(part, YearOfEra(year), month, day, time),
         });
     }
@@ -54,74 +61,102 @@ internal static partial class PgTimePattern
     /// <returns>The time that the text shows, and its offset from UTC if it has one.</returns>
     public static (long Local, long? Offset) Parse(string text, string pattern)
     {
-        var parts = Known.Get(pattern);
-        var fields = new Dictionary<string, int>();
-        var at = 0;
-        for (var i = 0; i < parts.Length && at < text.Length; i++)
+        var fields = ReadFields(text, Known.Get(pattern));
+        int GetField(string key, int otherwise = 0) => fields.GetValueOrDefault(key, otherwise);
+        if (GetField("HH12", 1) is < 1 or > 12)
         {
-            if (parts[i].Key.Length > 0)
-            {
-                at += Math.Max(0, text.AsSpan(at).IndexOfAnyExcept(' '));
-                at += Read(parts[i].Key, text, at, isTight: i + 1 < parts.Length && parts[i + 1].Key.Length > 0 && parts[i].IsFilled, fields);
-                at += parts[i].Suffix.Length;
-            }
-            else if (parts[i].Text is not [var sign] || char.IsLetterOrDigit(sign) || !char.IsLetterOrDigit(text[at]))
-            {
-                // A separator in the pattern matches any separator in the text, except for the sign of a time zone offset.
-                at += text[at] is '+' or '-' && parts.ElementAtOrDefault(i + 1)?.Key == "TZH" ? 0 : parts[i].Text.Length;
-            }
+            throw SqlError.Of(SqlError.InvalidDatetimeFormat, $"HH12 reads the hours 1 to 12, and not \"{GetField("HH12")}\"; HH24 reads all hours");
         }
 
-        int Field(string key, int otherwise = 0) => fields.GetValueOrDefault(key, otherwise);
-        var hour = fields.ContainsKey("HH12") || fields.ContainsKey("PM") ? (Field("HH12", Field("HH24")) % 12) + Field("PM") : Field("HH24");
-        if (Field("HH12", 1) is < 1 or > 12)
+        var hour = GetField("HH24");
+        if (fields.ContainsKey("HH12") || fields.ContainsKey("PM"))
         {
-            throw SqlError.Of(SqlError.InvalidDatetimeFormat, $"HH12 reads the hours 1 to 12, and not \"{Field("HH12")}\"; HH24 reads all hours");
+            hour = (GetField("HH12", hour) % 12) + GetField("PM");
         }
 
-        if (hour > 23 || Field("MI") > 59 || Field("SS") > 59 || Field("DDD") > 366 || Field("US") >= PgTimes.Second)
+        var minute = GetField("MI");
+        var second = GetField("SS");
+        var micros = GetField("US");
+        var isTimeValid = hour <= 23 && minute <= 59 && second <= 59 && micros < PgTimes.Second;
+        if (!isTimeValid || GetField("DDD") > 366)
         {
             throw SqlError.Of(SqlError.DatetimeFieldOverflow, $"\"{text}\" names a date or time that does not exist");
         }
 
-        var days = PgTimes.DateOf(Field("YYYY"), Field("MM", 1), Field("DD", 1)) + (fields.ContainsKey("DD") ? 0 : Field("DDD", 1) - 1);
-        return (
-            (days * PgTimes.Day) + (hour * PgTimes.Hour) + (Field("MI") * PgTimes.Minute) + (Field("SS") * PgTimes.Second) + Field("US"),
-            fields.ContainsKey("sign") ? Field("sign") * ((Field("TZH") * PgTimes.Hour) + (Field("TZM") * PgTimes.Minute)) : null);
+        var days = PgTimes.DateOf(GetField("YYYY"), GetField("MM", 1), GetField("DD", 1));
+        if (!fields.ContainsKey("DD"))
+        {
+            days += GetField("DDD", 1) - 1;
+        }
+
+        var local = (days * PgTimes.Day) + (hour * PgTimes.Hour) + (minute * PgTimes.Minute) + (second * PgTimes.Second) + micros;
+        if (!fields.TryGetValue("sign", out var offsetSign))
+        {
+            return (local, null);
+        }
+
+        return (local, offsetSign * ((GetField("TZH") * PgTimes.Hour) + (GetField("TZM") * PgTimes.Minute)));
     }
+
+    private static Part CreatePart(Match match)
+    {
+        var key = match.Groups["key"];
+        if (key.Success)
+        {
+            return new Part(key.Value.ToUpperInvariant(), key.Value, IsFilled: !match.Groups["fm"].Success, Suffix: match.Groups["th"].Value);
+        }
+
+        var literal = match.Value is ['\\', '"'] ? "\"" : match.Value.Trim('"');
+        return new Part(Key: "", literal, IsFilled: true, Suffix: "");
+    }
+
+    private static Dictionary<string, int> ReadFields(string text, Part[] parts)
+    {
+        var fields = new Dictionary<string, int>();
+        var at = 0;
+        for (var i = 0; i < parts.Length && at < text.Length; i++)
+        {
+            var part = parts[i];
+            var nextKey = i + 1 < parts.Length ? parts[i + 1].Key : "";
+            if (part.Key.Length > 0)
+            {
+                at += Math.Max(0, text.AsSpan(at).IndexOfAnyExcept(' '));
+                at += Read(part.Key, text, at, isFixedWidth: nextKey.Length > 0 && part.IsFilled, fields);
+                at += part.Suffix.Length;
+                continue;
+            }
+
+            // A separator in the pattern matches any separator in the text, except for the sign of a time zone offset.
+            var isSeparator = part.Text is [var character] && !char.IsLetterOrDigit(character);
+            var isSeparatorOmitted = isSeparator && char.IsLetterOrDigit(text[at]);
+            var isAtOffsetSign = text[at] is '+' or '-' && nextKey == "TZH";
+            if (!isSeparatorOmitted && !isAtOffsetSign)
+            {
+                at += part.Text.Length;
+            }
+        }
+
+        return fields;
+    }
+
+    private static int GetCentury(int year) => year > 0 ? (year + 99) / 100 : (year / 100) - 1;
 
     /// <summary>The year 0 is 1 BC, the year -1 is 2 BC, and so on.</summary>
     private static int YearOfEra(int year) => year > 0 ? year : 1 - year;
 
     /// <summary>Reads one field.</summary>
-    /// <param name="isTight">
+    /// <param name="isFixedWidth">
     /// Whether another field follows without a separator, so that this one has no more digits than its name has letters.
     /// </param>
     /// <returns>How many characters were read.</returns>
-    private static int Read(string key, string text, int at, bool isTight, Dictionary<string, int> fields)
+    private static int Read(string key, string text, int at, bool isFixedWidth, Dictionary<string, int> fields)
     {
-        var invalid = SqlError.Of(SqlError.InvalidDatetimeFormat, $"invalid value \"{text[at..]}\" for \"{key}\"");
         if (key is "MONTH" or "MON" or "DAY" or "DY" or "AM" or "PM")
         {
-            var (field, names) = key switch
-            {
-                "MONTH" or "MON" => ("MM", DateTimeFormatInfo.InvariantInfo.MonthNames[..12]),
-                "DAY" or "DY" => ("DAY", DateTimeFormatInfo.InvariantInfo.DayNames),
-                _ => ("PM", new[] { "AM", "PM" }),
-            };
-            names = key is "MON" or "DY" ? Array.ConvertAll(names, name => name[..3]) : names;
-            var index = Array.FindIndex(names, name => text.AsSpan(at).StartsWith(name, StringComparison.OrdinalIgnoreCase));
-            if (index < 0)
-            {
-                throw invalid;
-            }
-
-            // Months count from 1, and PM adds 12 hours. The day of the week is not used.
-            fields[field] = field == "MM" ? index + 1 : index * 12;
-            return names[index].Length;
+            return ReadNameField(key, text, at, fields);
         }
 
-        var signs = key == "TZH" && text[at] is '+' or '-' ? 1 : 0;
+        var signLength = key == "TZH" && text[at] is '+' or '-' ? 1 : 0;
         var width = key switch
         {
             "YYYY" => 4,
@@ -130,10 +165,16 @@ internal static partial class PgTimePattern
             "YY" or "MM" or "DD" or "HH24" or "HH12" or "HH" or "MI" or "SS" or "TZH" or "TZM" => 2,
             _ => throw SqlError.Of(SqlError.FeatureNotSupported, $"the pattern \"{key}\" can be written by to_char, but not read"),
         };
-        var digits = string.Concat(text.Skip(at + signs).Take(isTight ? width : 9).TakeWhile(char.IsAsciiDigit));
-        var number = digits.Length > 0
-            ? int.Parse(key is "MS" or "US" ? digits.PadRight(6, '0') : digits, CultureInfo.InvariantCulture)
-            : throw invalid;
+        var maxDigits = isFixedWidth ? width : MaxFieldDigits;
+        var digits = string.Concat(text.Skip(at + signLength).Take(maxDigits).TakeWhile(char.IsAsciiDigit));
+        if (digits.Length == 0)
+        {
+            throw CreateInvalidValueError(key, text, at);
+        }
+
+        // MS and US are decimal fractions of a second, and are both stored as microseconds.
+        var paddedDigits = key is "MS" or "US" ? digits.PadRight(6, '0') : digits;
+        var number = int.Parse(paddedDigits, CultureInfo.InvariantCulture);
         var storedKey = key switch { "YY" => "YYYY", "HH" => "HH12", "MS" => "US", _ => key };
         var century = (key, number) switch { ("YY", < 70) => 2000, ("YY", < 100) => 1900, _ => 0 };
         fields[storedKey] = century + number;
@@ -142,13 +183,47 @@ internal static partial class PgTimePattern
             fields["sign"] = text[at] == '-' ? -1 : 1;
         }
 
-        return signs + digits.Length;
+        return signLength + digits.Length;
     }
 
-    private static string? Format(string pattern, Func<Part, string> show) =>
-        pattern.Length == 0
-            ? null
-            : PgTextFunctions.Join("", Array.ConvertAll(Known.Get(pattern), part => part.Key.Length == 0 ? part.Text : show(part)));
+    /// <returns>How many characters were read.</returns>
+    private static int ReadNameField(string key, string text, int at, Dictionary<string, int> fields)
+    {
+        var (field, names) = key switch
+        {
+            "MONTH" or "MON" => ("MM", DateTimeFormatInfo.InvariantInfo.MonthNames[..12]),
+            "DAY" or "DY" => ("DAY", DateTimeFormatInfo.InvariantInfo.DayNames),
+            _ => ("PM", new[] { "AM", "PM" }),
+        };
+        if (key is "MON" or "DY")
+        {
+            names = Array.ConvertAll(names, name => name[..3]);
+        }
+
+        var index = Array.FindIndex(names, name => text.AsSpan(at).StartsWith(name, StringComparison.OrdinalIgnoreCase));
+        if (index < 0)
+        {
+            throw CreateInvalidValueError(key, text, at);
+        }
+
+        // Months count from 1, and PM adds 12 hours. The day of the week is not used.
+        fields[field] = field == "MM" ? index + 1 : index * 12;
+        return names[index].Length;
+    }
+
+    private static SqlException CreateInvalidValueError(string key, string text, int at) =>
+        SqlError.Of(SqlError.InvalidDatetimeFormat, $"invalid value \"{text[at..]}\" for \"{key}\"");
+
+    private static string? Format(string pattern, Func<Part, string> formatField)
+    {
+        if (pattern.Length == 0)
+        {
+            return null;
+        }
+
+        var texts = Array.ConvertAll(Known.Get(pattern), part => part.Key.Length == 0 ? part.Text : formatField(part));
+        return PgTextFunctions.Join("", texts);
+    }
 
     /// <summary>The fields that both timestamps and intervals have.</summary>
     private static string Common(Part part, int year, int month, int day, long time) => part.Key switch
@@ -157,17 +232,28 @@ internal static partial class PgTimePattern
         "MM" => part.Number(month, 2),
         "DD" => part.Number(day, 2),
         "HH24" => part.Number(time / PgTimes.Hour, 2),
-        "HH12" or "HH" => part.Number(time / PgTimes.Hour % 12 is not 0 and var hour ? hour : 12, 2),
+        "HH12" or "HH" => part.Number(GetHourOfHalfDay(time), 2),
         "MI" => part.Number(time / PgTimes.Minute % 60, 2),
         "SS" => part.Number(time / PgTimes.Second % 60, 2),
         "SSSS" or "SSSSS" => part.Number(time / PgTimes.Second, 1),
-        "MS" or "US" or ['F', 'F', _] =>
-            Math.Abs(time % PgTimes.Second)
-                .ToString("D6", CultureInfo.InvariantCulture)[..(part.Key switch { "MS" => 3, "US" => 6, _ => part.Key[2] - '0' })],
-        "AM" or "PM" => part.Cased(time % PgTimes.Day < 12 * PgTimes.Hour ? "AM" : "PM"),
-        "A.M." or "P.M." => part.Cased(time % PgTimes.Day < 12 * PgTimes.Hour ? "A.M." : "P.M."),
+        "MS" => FormatFraction(time, digits: 3),
+        "US" => FormatFraction(time, digits: 6),
+        ['F', 'F', var digit] => FormatFraction(time, digits: digit - '0'),
+        "AM" or "PM" => part.Cased(IsBeforeNoon(time) ? "AM" : "PM"),
+        "A.M." or "P.M." => part.Cased(IsBeforeNoon(time) ? "A.M." : "P.M."),
         _ => throw SqlError.Of(SqlError.InvalidDatetimeFormat, $"the field \"{part.Text}\" is not supported for this value"),
     };
+
+    private static long GetHourOfHalfDay(long time)
+    {
+        var hour = time / PgTimes.Hour % 12;
+        return hour == 0 ? 12 : hour;
+    }
+
+    private static bool IsBeforeNoon(long time) => time % PgTimes.Day < 12 * PgTimes.Hour;
+
+    private static string FormatFraction(long time, int digits) =>
+        Math.Abs(time % PgTimes.Second).ToString("D6", CultureInfo.InvariantCulture)[..digits];
 
     [GeneratedRegex(
         @"(?<fm>(?:FM|fm|TM)+)?(?<key>Month|Mon|Day|Dy"
@@ -184,17 +270,60 @@ internal static partial class PgTimePattern
     /// <param name="Suffix">TH or th for an ordinal number.</param>
     private sealed record Part(string Key, string Text, bool IsFilled, string Suffix)
     {
-        public string Cased(string word) => char.IsLower(Text[0]) ? word.ToLowerInvariant() : char.IsLower(Text[1]) ? word : word.ToUpperInvariant();
+        /// <summary>Follows the case of the pattern: <c>month</c>, <c>Month</c> or <c>MONTH</c>.</summary>
+        public string Cased(string word)
+        {
+            if (char.IsLower(Text[0]))
+            {
+                return word.ToLowerInvariant();
+            }
 
-        public string Name(string name) => Cased(Key is "MON" or "DY" ? name[..3] : IsFilled ? name.PadRight(9) : name);
+            return char.IsLower(Text[1]) ? word : word.ToUpperInvariant();
+        }
 
-        public string Year(int year) => Number(Key.Length == 4 ? year : year % (int)Decimals.Power(Key.Length), Key.Length);
+        public string Name(string name)
+        {
+            if (Key is "MON" or "DY")
+            {
+                return Cased(name[..3]);
+            }
+
+            return Cased(IsFilled ? name.PadRight(LongestNameLength) : name);
+        }
+
+        public string Year(int year)
+        {
+            var width = Key.Length;
+            var number = width == 4 ? year : year % (int)Decimals.Power(width);
+            return Number(number, width);
+        }
 
         public string Number(long number, int width)
         {
-            var text = new StringBuilder(number.ToString($"D{(IsFilled ? width : 1)}", CultureInfo.InvariantCulture));
-            var ending = number % 100 / 10 == 1 ? "th" : (number % 10) switch { 1 => "st", 2 => "nd", 3 => "rd", _ => "th" };
-            return text.Append(Suffix switch { "th" => ending, "TH" => ending.ToUpperInvariant(), _ => "" }).ToString();
+            var minDigits = IsFilled ? width : 1;
+            var text = number.ToString($"D{minDigits}", CultureInfo.InvariantCulture);
+            return Suffix switch
+            {
+                "th" => text + GetOrdinalSuffix(number),
+                "TH" => text + GetOrdinalSuffix(number).ToUpperInvariant(),
+                _ => text,
+            };
+        }
+
+        private static string GetOrdinalSuffix(long number)
+        {
+            if (number % 100 is >= 10 and <= 19)
+            {
+                return "th";
+            }
+
+            return (number % 10) switch
+            {
+                1 => "st",
+                2 => "nd",
+                3 => "rd",
+                _ => "th",
+            };
         }
     }
 }

@@ -10,6 +10,9 @@ internal sealed class PgLexer(string text)
 {
     private const string OperatorSigns = "+-*/<>=~!@#%^&|`?";
 
+    /// <summary>PostgreSQL's limit.</summary>
+    private const int MaxOperatorLength = 63;
+
     private int _at;
 
     /// <exception cref="SqlException">A string or comment is not terminated, or a character is not valid.</exception>
@@ -46,7 +49,9 @@ internal sealed class PgLexer(string text)
 
     private char Ahead(int count = 0) => _at + count < text.Length ? text[_at + count] : '\0';
 
-    private bool IsAt(string signs) => text.AsSpan(_at).StartsWith(signs, StringComparison.Ordinal);
+    private bool IsAt(string prefix) => text.AsSpan(_at).StartsWith(prefix, StringComparison.Ordinal);
+
+    private bool IsAtComment() => IsAt("--") || IsAt("/*");
 
     private Token Next()
     {
@@ -56,17 +61,42 @@ internal sealed class PgLexer(string text)
         {
             _ when _at == text.Length => (TokenKind.End, ""),
             '\'' => (TokenKind.Text, Quoted(hasEscapes: false)),
-            'e' or 'E' or 'n' or 'N' when Ahead(1) == '\'' => (TokenKind.Text, Quoted(hasEscapes: text[_at++] is 'e' or 'E')),
-            '"' => Quoted(hasEscapes: false) is { Length: > 0 } name
-                ? (TokenKind.QuotedName, name)
-                : throw SyntaxError("zero-length delimited identifier"),
-            '$' when char.IsAsciiDigit(Ahead(1)) => (TokenKind.Parameter, text[++_at..SkipDigits()]),
+            'e' or 'E' or 'n' or 'N' when Ahead(1) == '\'' => (TokenKind.Text, ReadPrefixedString()),
+            '"' => (TokenKind.QuotedName, ReadQuotedName()),
+            '$' when char.IsAsciiDigit(Ahead(1)) => (TokenKind.Parameter, ReadParameterNumber()),
             '$' => (TokenKind.Text, DollarQuoted()),
-            var first when char.IsAsciiDigit(first) || (first == '.' && char.IsAsciiDigit(Ahead(1))) => Number(),
+            >= '0' and <= '9' => Number(),
+            '.' when char.IsAsciiDigit(Ahead(1)) => Number(),
             var first when BeginsWord(first) => (TokenKind.Word, Word()),
             _ => (TokenKind.Symbol, Symbol()),
         };
         return new Token(kind, value, start, _at);
+    }
+
+    private string ReadPrefixedString()
+    {
+        var hasEscapes = Ahead() is 'e' or 'E';
+        _at++;
+        return Quoted(hasEscapes);
+    }
+
+    private string ReadQuotedName()
+    {
+        var name = Quoted(hasEscapes: false);
+        if (name.Length == 0)
+        {
+            throw SyntaxError("zero-length delimited identifier");
+        }
+
+        return name;
+    }
+
+    private string ReadParameterNumber()
+    {
+        _at++;
+        var start = _at;
+        SkipDigits();
+        return text[start.._at];
     }
 
     private void SkipBlanks()
@@ -79,7 +109,8 @@ internal sealed class PgLexer(string text)
             }
             else if (IsAt("--"))
             {
-                _at = text.AsSpan(_at).IndexOfAny('\n', '\r') is >= 0 and var end ? _at + end : text.Length;
+                var commentLength = text.AsSpan(_at).IndexOfAny('\n', '\r');
+                _at = commentLength < 0 ? text.Length : _at + commentLength;
             }
             else if (IsAt("/*"))
             {
@@ -103,9 +134,20 @@ internal sealed class PgLexer(string text)
                 throw SyntaxError("unterminated /* comment");
             }
 
-            var step = IsAt("/*") ? 1 : IsAt("*/") ? -1 : 0;
-            depth += step;
-            _at += step == 0 ? 1 : 2;
+            if (IsAt("/*"))
+            {
+                depth++;
+                _at += 2;
+            }
+            else if (IsAt("*/"))
+            {
+                depth--;
+                _at += 2;
+            }
+            else
+            {
+                _at++;
+            }
         }
         while (depth > 0);
     }
@@ -125,39 +167,80 @@ internal sealed class PgLexer(string text)
             {
                 value.Append(Escaped());
             }
-            else if (Ahead() != quote || Ahead(1) == quote)
+            else if (Ahead() != quote)
             {
                 value.Append(Ahead());
-                _at += Ahead() == quote ? 2 : 1;
+                _at++;
+            }
+            else if (Ahead(1) == quote)
+            {
+                value.Append(quote);
+                _at += 2;
             }
             else
             {
-                // Two strings are joined if only white space with a line break separates them.
-                var blanks = text.AsSpan(++_at).IndexOfAnyExcept(" \t\r\n");
-                if (quote == '"' || blanks < 0 || Ahead(blanks) != quote || !text.AsSpan(_at, blanks).Contains('\n'))
+                _at++;
+                if (quote == '"' || !TryContinueString())
                 {
                     return value.ToString();
                 }
-
-                _at += blanks + 1;
             }
         }
+    }
+
+    /// <summary>Two strings are joined if only white space with a line break separates them.</summary>
+    private bool TryContinueString()
+    {
+        var blanks = text.AsSpan(_at).IndexOfAnyExcept(" \t\r\n");
+        if (blanks < 0 || Ahead(blanks) != '\'' || !text.AsSpan(_at, blanks).Contains('\n'))
+        {
+            return false;
+        }
+
+        _at += blanks + 1;
+        return true;
+    }
+
+    private static bool IsOctalDigit(char character) => character is >= '0' and <= '7';
+
+    private bool TryReadByteEscape(out byte value)
+    {
+        if (IsAt(@"\x") && char.IsAsciiHexDigit(Ahead(2)))
+        {
+            _at += 2;
+            value = ReadByte(char.IsAsciiHexDigit, maxDigits: 2, radix: 16);
+            return true;
+        }
+
+        if (Ahead() == '\\' && IsOctalDigit(Ahead(1)))
+        {
+            _at++;
+            value = ReadByte(IsOctalDigit, maxDigits: 3, radix: 8);
+            return true;
+        }
+
+        value = 0;
+        return false;
+    }
+
+    private byte ReadByte(Func<char, bool> isDigit, int maxDigits, int radix)
+    {
+        var start = _at;
+        while (_at - start < maxDigits && isDigit(Ahead()))
+        {
+            _at++;
+        }
+
+        return (byte)Convert.ToInt32(text[start.._at], radix);
     }
 
     private string Escaped()
     {
         // Octal and hexadecimal escapes stand for bytes, of which several may make one character.
         var bytes = new List<byte>();
-        while (Ahead() == '\\' && (Ahead(1) is >= '0' and <= '7' || (Ahead(1) == 'x' && char.IsAsciiHexDigit(Ahead(2)))))
+        while (TryReadByteEscape(out var value))
         {
-            var isHex = Ahead(1) == 'x';
-            var start = _at += isHex ? 2 : 1;
-            while (isHex ? _at - start < 2 && char.IsAsciiHexDigit(Ahead()) : _at - start < 3 && Ahead() is >= '0' and <= '7')
-            {
-                _at++;
-            }
-
-            bytes.Add((byte)Convert.ToInt32(text[start.._at], isHex ? 16 : 8));
+            bytes.Add(value);
         }
 
         if (bytes.Count > 0)
@@ -179,7 +262,8 @@ internal sealed class PgLexer(string text)
             'n' => "\n",
             'r' => "\r",
             't' => "\t",
-            'u' or 'U' => CodePoint(sign == 'u' ? 4 : 8),
+            'u' => CodePoint(digits: 4),
+            'U' => CodePoint(digits: 8),
             _ => sign.ToString(),
         };
     }
@@ -187,7 +271,8 @@ internal sealed class PgLexer(string text)
     private string CodePoint(int digits)
     {
         var point = Hex(digits);
-        if (point is >= 0xD800 and < 0xDC00 && IsAt("\\u"))
+        var isHighSurrogate = point is >= 0xD800 and < 0xDC00;
+        if (isHighSurrogate && IsAt("\\u"))
         {
             _at += 2;
             point = Rune.TryCreate((char)point, (char)Hex(4), out var pair) ? pair.Value : 0;
@@ -240,7 +325,7 @@ internal sealed class PgLexer(string text)
     private (TokenKind, string) Number()
     {
         var start = _at;
-        var whole = SkipDigits();
+        var integerEnd = SkipDigits();
         if (Ahead() == '.')
         {
             _at++;
@@ -254,9 +339,13 @@ internal sealed class PgLexer(string text)
             SkipDigits();
         }
 
-        return BeginsWord(Ahead())
-            ? throw SyntaxError($"trailing junk after numeric literal at or near \"{text[start..(_at + 1)]}\"")
-            : (_at == whole ? TokenKind.Integer : TokenKind.Decimal, text[start.._at]);
+        if (BeginsWord(Ahead()))
+        {
+            throw SyntaxError($"trailing junk after numeric literal at or near \"{text[start..(_at + 1)]}\"");
+        }
+
+        var kind = _at == integerEnd ? TokenKind.Integer : TokenKind.Decimal;
+        return (kind, text[start.._at]);
     }
 
     private int SkipDigits()
@@ -283,14 +372,19 @@ internal sealed class PgLexer(string text)
     private string Symbol()
     {
         var start = _at;
-        if (IsAt("::") || IsAt(":=") || "()[],.;:".Contains(Ahead(), StringComparison.Ordinal))
+        if (IsAt("::") || IsAt(":="))
         {
-            _at += IsAt("::") || IsAt(":=") ? 2 : 1;
+            _at += 2;
             return text[start.._at];
         }
 
-        // The longest operator of PostgreSQL has 63 signs.
-        while (_at - start < 63 && OperatorSigns.Contains(Ahead(), StringComparison.Ordinal) && !IsAt("--") && !IsAt("/*"))
+        if ("()[],.;:".Contains(Ahead(), StringComparison.Ordinal))
+        {
+            _at++;
+            return text[start.._at];
+        }
+
+        while (_at - start < MaxOperatorLength && OperatorSigns.Contains(Ahead(), StringComparison.Ordinal) && !IsAtComment())
         {
             _at++;
         }

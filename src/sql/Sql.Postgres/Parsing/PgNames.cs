@@ -33,7 +33,12 @@ internal static class PgNames
         var word = name.ToUpperInvariant();
         var isPlain = name.Length > 0 && !char.IsAsciiDigit(name[0])
             && name.All(character => character is (>= 'a' and <= 'z') or (>= '0' and <= '9') or '_');
-        return isPlain && IsColumnName(word) && !ForColumns.Contains(word) ? name : $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
+        if (isPlain && IsColumnName(word) && !ForColumns.Contains(word))
+        {
+            return name;
+        }
+
+        return $"\"{name.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
     }
 
     /// <param name="word">In upper case.</param>
@@ -50,7 +55,7 @@ internal static class PgNames
         _ => "?column?",
     };
 
-    /// <summary>A name that outlasts a cast.</summary>
+    /// <summary>The name that an expression keeps even inside a cast; null if it has none.</summary>
     private static string? Strong(Expression? value) => value switch
     {
         ColumnReference column => column.Name,
@@ -63,9 +68,11 @@ internal static class PgNames
         ArrayOf or SubQuery { Kind: SubQueryKind.Array } => "array",
         RowOf => "row",
         SubQuery { Kind: SubQueryKind.Exists } => "exists",
-        SubQuery { Kind: SubQueryKind.Value } query when query.Query.Branches[0].First.Items[0] is var first => first.Alias ?? Strong(first.Value),
+        SubQuery { Kind: SubQueryKind.Value } query => FindItemName(query.Query.Branches[0].First.Items[0]),
         _ => null,
     };
+
+    private static string? FindItemName(SelectItem item) => item.Alias ?? Strong(item.Value);
 
     private static HashSet<string> Words(string words) => [.. words.Split(' ')];
 }

@@ -36,16 +36,34 @@ internal partial class PgParser
             Expect(")");
         }
 
-        return TryTake("OVER") ? call with { Over = Current.Is("(") ? Window() : WindowNamed(Name()) } : call;
+        if (TryTake("OVER"))
+        {
+            var window = Current.Is("(") ? Window() : WindowNamed(Name());
+            call = call with { Over = window };
+        }
+
+        return call;
     }
 
     private Call Arguments(string name)
     {
         var isDistinct = !TryTake("ALL") && TryTake("DISTINCT");
-        var arguments = Current.Is(")") ? [] : TryTake("*") ? [new Star()] : List(Expression);
-        return Current.Is("=>") || Current.Is(":=")
-            ? throw Missing($"a named argument of {name.ToLowerInvariant()}")
-            : new Call(name, arguments) { IsDistinct = isDistinct, OrderBy = TryTake("ORDER", "BY") ? List(Ordering) : [] };
+        List<Expression> arguments = [];
+        if (TryTake("*"))
+        {
+            arguments = [new Star()];
+        }
+        else if (!Current.Is(")"))
+        {
+            arguments = List(Expression);
+        }
+
+        if (Current.Is("=>") || Current.Is(":="))
+        {
+            throw Missing($"a named argument of {name.ToLowerInvariant()}");
+        }
+
+        return new Call(name, arguments) { IsDistinct = isDistinct, OrderBy = TryTake("ORDER", "BY") ? List(Ordering) : [] };
     }
 
     private Call Extract()
@@ -57,29 +75,56 @@ internal partial class PgParser
 
     private Call Position()
     {
-        var wanted = Tighter(Binding.Like);
+        var substring = Tighter(Binding.Like);
         Expect("IN");
-        return new Call("POSITION", [Expression(), wanted]);
+        return new Call("POSITION", [Expression(), substring]);
     }
 
     private Call Trim()
     {
-        var name = TryTake("LEADING") ? "LTRIM" : TryTake("TRAILING") ? "RTRIM" : "BTRIM";
+        var name = "BTRIM";
+        if (TryTake("LEADING"))
+        {
+            name = "LTRIM";
+        }
+        else if (TryTake("TRAILING"))
+        {
+            name = "RTRIM";
+        }
+
         TryTake("BOTH");
-        var first = Current.Is("FROM") ? [] : List(Expression);
-        return new Call(name, TryTake("FROM") ? [.. List(Expression), .. first] : first);
+        var arguments = Current.Is("FROM") ? [] : List(Expression);
+        if (TryTake("FROM"))
+        {
+            // TRIM(characters FROM text) means BTRIM(text, characters).
+            arguments = [.. List(Expression), .. arguments];
+        }
+
+        return new Call(name, arguments);
     }
 
     /// <summary>Reads arguments with commas, or with PLACING, FROM and FOR between them.</summary>
     private List<Expression> WithKeywords()
     {
         var arguments = List(Expression);
-        arguments.AddRange(TryTake("PLACING") ? [Expression()] : []);
+        if (TryTake("PLACING"))
+        {
+            arguments.Add(Expression());
+        }
+
         var from = TryTake("FROM") ? Expression() : null;
         var count = TryTake("FOR") ? Expression() : null;
         // FROM may also follow FOR. With FOR alone, the start is 1.
-        from ??= TryTake("FROM") ? Expression() : null;
-        from ??= count is null ? null : new Literal(1);
+        if (from is null && TryTake("FROM"))
+        {
+            from = Expression();
+        }
+
+        if (count is not null)
+        {
+            from ??= new Literal(1);
+        }
+
         return [.. arguments, .. new[] { from, count }.OfType<Expression>()];
     }
 
@@ -87,18 +132,30 @@ internal partial class PgParser
     private Expression[] ByNames(string[] names)
     {
         var arguments = Array.ConvertAll(names, _ => (Expression)new Literal(0));
-        for (var count = 0; count == 0 ? !Current.Is(")") : TryTake(","); count++)
+        if (Current.Is(")"))
         {
-            var isNamed = Peek().Is("=>") || Peek().Is(":=");
-            var index = isNamed ? Array.IndexOf(names, Label()) : count;
-            At += isNamed ? 1 : 0;
+            return arguments;
+        }
+
+        var position = 0;
+        do
+        {
+            var index = position;
+            if (Peek().Is("=>") || Peek().Is(":="))
+            {
+                index = Array.IndexOf(names, Label());
+                At++;
+            }
+
             if (index < 0 || index >= names.Length)
             {
                 throw Wrong();
             }
 
             arguments[index] = Expression();
+            position++;
         }
+        while (TryTake(","));
 
         return arguments;
     }
@@ -113,14 +170,16 @@ internal partial class PgParser
         {
             if (Current.Is("WINDOW") && Peek(2).Is("AS") && Peek(3).Is("("))
             {
-                var start = At++;
+                var start = At;
+                At++;
                 List(DefineWindow);
                 var end = At;
                 At = resumeAt;
                 return (start, end);
             }
 
-            At = Math.Min((Current.Is("(") ? ClosingOf(At) : At) + 1, Tokens.Count - 1);
+            var lastSkipped = Current.Is("(") ? ClosingOf(At) : At;
+            At = Math.Min(lastSkipped + 1, Tokens.Count - 1);
         }
 
         At = resumeAt;
@@ -141,21 +200,56 @@ internal partial class PgParser
     private Over Window()
     {
         Expect("(");
-        var over = IsName && Current is not { Kind: TokenKind.Word, Text: "PARTITION" or "ROWS" or "RANGE" or "GROUPS" }
-            ? WindowNamed(Name())
-            : new Over(TryTake("PARTITION", "BY") ? List(Expression) : [], [], null);
-        over = over.OrderBy.Count == 0 && TryTake("ORDER", "BY") ? over with { OrderBy = List(Ordering) } : over;
-        FrameUnit? unit = TryTake("ROWS") ? FrameUnit.Rows : TryTake("RANGE") ? FrameUnit.Range : TryTake("GROUPS") ? FrameUnit.Groups : null;
-        over = unit is null ? over : over with { Frame = Frame(unit.Value) };
+        Over over;
+        if (IsName && Current is not { Kind: TokenKind.Word, Text: "PARTITION" or "ROWS" or "RANGE" or "GROUPS" })
+        {
+            over = WindowNamed(Name());
+        }
+        else
+        {
+            var partitionBy = TryTake("PARTITION", "BY") ? List(Expression) : [];
+            over = new Over(partitionBy, [], null);
+        }
+
+        if (over.OrderBy.Count == 0 && TryTake("ORDER", "BY"))
+        {
+            over = over with { OrderBy = List(Ordering) };
+        }
+
+        if (TryParseFrameUnit() is { } unit)
+        {
+            over = over with { Frame = Frame(unit) };
+        }
+
         Expect(")");
         return over;
+    }
+
+    private FrameUnit? TryParseFrameUnit()
+    {
+        if (TryTake("ROWS"))
+        {
+            return FrameUnit.Rows;
+        }
+
+        if (TryTake("RANGE"))
+        {
+            return FrameUnit.Range;
+        }
+
+        return TryTake("GROUPS") ? FrameUnit.Groups : null;
     }
 
     private Frame Frame(FrameUnit unit)
     {
         var isBetween = TryTake("BETWEEN");
         var start = Bound();
-        var end = !isBetween ? new FrameBound(BoundKind.CurrentRow, null) : TryTake("AND") ? Bound() : throw Wrong();
+        if (isBetween && !TryTake("AND"))
+        {
+            throw Wrong();
+        }
+
+        var end = isBetween ? Bound() : new FrameBound(BoundKind.CurrentRow, null);
         if (!TryTake("EXCLUDE", "NO", "OTHERS") && Current.Is("EXCLUDE"))
         {
             throw Missing("EXCLUDE");
@@ -171,18 +265,28 @@ internal partial class PgParser
 
     private FrameBound Bound()
     {
-        BoundKind? kind = TryTake("UNBOUNDED", "PRECEDING") ? BoundKind.UnboundedPreceding
-            : TryTake("UNBOUNDED", "FOLLOWING") ? BoundKind.UnboundedFollowing
-            : TryTake("CURRENT", "ROW") ? BoundKind.CurrentRow
-            : null;
-        if (kind is not null)
+        if (TryTake("UNBOUNDED", "PRECEDING"))
         {
-            return new FrameBound(kind.Value, null);
+            return new FrameBound(BoundKind.UnboundedPreceding, null);
+        }
+
+        if (TryTake("UNBOUNDED", "FOLLOWING"))
+        {
+            return new FrameBound(BoundKind.UnboundedFollowing, null);
+        }
+
+        if (TryTake("CURRENT", "ROW"))
+        {
+            return new FrameBound(BoundKind.CurrentRow, null);
         }
 
         var offset = Tighter(Binding.And);
-        var isPreceding = Current.Is("PRECEDING");
-        Expect(isPreceding ? "PRECEDING" : "FOLLOWING");
-        return new FrameBound(isPreceding ? BoundKind.Preceding : BoundKind.Following, offset);
+        if (TryTake("PRECEDING"))
+        {
+            return new FrameBound(BoundKind.Preceding, offset);
+        }
+
+        Expect("FOLLOWING");
+        return new FrameBound(BoundKind.Following, offset);
     }
 }

@@ -36,24 +36,30 @@ internal partial class PgParser
 
     private static Expression Negated(bool isNegated, Expression expression) => isNegated ? new Unary("NOT", expression) : expression;
 
-    /// <summary>Reads an expression whose operators bind more tightly than <paramref name="than"/>.</summary>
-    private Expression Tighter(Binding than) => Nested(() =>
+    /// <summary>Reads an expression whose operators bind more tightly than <paramref name="outerBinding"/>.</summary>
+    private Expression Tighter(Binding outerBinding) => Nested(() =>
     {
-        var isWithin = _isWithin;
+        var isNested = _isWithin;
         _isWithin = true;
-        _operators = isWithin ? _operators : 0;
+        if (!isNested)
+        {
+            _operators = 0;
+        }
+
         var left = Prefixed();
-        while (NextBinding() is var binding && binding > than)
+        for (var binding = NextBinding(); binding > outerBinding; binding = NextBinding())
         {
             CountOperator();
             left = Infix(left, binding);
+
+            // Comparisons are not associative: a < b < c is a syntax error.
             if (binding == Binding.Comparison && left is Binary && NextBinding() == Binding.Comparison)
             {
                 throw Wrong();
             }
         }
 
-        _isWithin = isWithin;
+        _isWithin = isNested;
         return left;
     });
 
@@ -64,11 +70,12 @@ internal partial class PgParser
             throw Wrong($"more than {MaxOperators} operators are in one expression; IN compares a value with many others");
         }
 
-        _operators = _operators + 1;
+        _operators++;
     }
 
-    private Binding NextBinding() => Current.Kind is not (TokenKind.Word or TokenKind.Symbol) ? Binding.None : Current.Text switch
+    private Binding NextBinding() => Current.Text switch
     {
+        _ when Current.Kind is not (TokenKind.Word or TokenKind.Symbol) => Binding.None,
         "OR" => Binding.Or,
         "AND" => Binding.And,
         "IS" or "ISNULL" or "NOTNULL" => Binding.Is,
@@ -131,15 +138,35 @@ internal partial class PgParser
             return null;
         }
 
-        var result = !IsQuery ? new Quantified(sign, left, Expression(), isAll)
-            : sign == (isAll ? "<>" : "=") ? Negated(isAll, InQuery(left))
-            : new Quantified(sign, left, ItemsOfQuery(left), isAll);
+        // "= ANY" means IN, and "<> ALL" means NOT IN.
+        var membershipSign = isAll ? "<>" : "=";
+        Expression result;
+        if (!IsQuery)
+        {
+            result = new Quantified(sign, left, Expression(), isAll);
+        }
+        else if (sign == membershipSign)
+        {
+            result = Negated(isAll, InQuery(left));
+        }
+        else
+        {
+            result = new Quantified(sign, left, ItemsOfQuery(left), isAll);
+        }
+
         Expect(")");
         return result;
     }
 
-    private Expression InQuery(Expression left) =>
-        left is RowOf ? new Quantified("=", left, ItemsOfQuery(left), IsAll: false) : SubQuery(SubQueryKind.In, left);
+    private Expression InQuery(Expression left)
+    {
+        if (left is RowOf)
+        {
+            return new Quantified("=", left, ItemsOfQuery(left), IsAll: false);
+        }
+
+        return SubQuery(SubQueryKind.In, left);
+    }
 
     /// <summary>Reads a query as an array of what can be compared with <paramref name="left"/>: values, or rows.</summary>
     private SubQuery ItemsOfQuery(Expression left)
@@ -156,6 +183,7 @@ internal partial class PgParser
             throw Rejected(SqlError.SyntaxError, $"subquery has too {(items.Count > row.Items.Count ? "many" : "few")} columns");
         }
 
+        // Wrap the query in one that combines its columns into a row: SELECT ROW(#0, #1, …) FROM (query).
         var names = row.Items.Select((_, index) => $"#{index}").ToList();
         var rows = AllOf(new SourceReference("", "#") { Query = query.Query, ColumnAliases = names }) with
         {
@@ -178,12 +206,28 @@ internal partial class PgParser
         }
 
         var isNot = TryTake("NOT");
-        return TryTake("DISTINCT", "FROM") ? Negated(!isNot, new Binary("IS NOT DISTINCT", left, Tighter(Binding.Is)))
-            : TryTake("TRUE") || TryTake("FALSE") ? Negated(isNot, new Unary($"IS {Before.Text}", left))
-            : !TryTake("NULL") && !TryTake("UNKNOWN") ? throw Wrong()
-            // A row with both nulls and values is neither NULL nor NOT NULL.
-            : isNot && left is RowOf ? new Unary("IS NOT NULL", left)
-            : Negated(isNot, new IsNull(left));
+        if (TryTake("DISTINCT", "FROM"))
+        {
+            return Negated(!isNot, new Binary("IS NOT DISTINCT", left, Tighter(Binding.Is)));
+        }
+
+        if (TryTake("TRUE") || TryTake("FALSE"))
+        {
+            return Negated(isNot, new Unary($"IS {Before.Text}", left));
+        }
+
+        if (!TryTake("NULL") && !TryTake("UNKNOWN"))
+        {
+            throw Wrong();
+        }
+
+        // A row with both nulls and values is neither NULL nor NOT NULL.
+        if (isNot && left is RowOf)
+        {
+            return new Unary("IS NOT NULL", left);
+        }
+
+        return Negated(isNot, new IsNull(left));
     }
 
     private Expression Predicate(Expression left)
@@ -195,7 +239,12 @@ internal partial class PgParser
             var low = Tighter(Binding.Like);
             Expect("AND");
             var high = Tighter(Binding.Like);
-            return Negated(isNot, isSymmetric ? new Binary("BETWEEN SYMMETRIC", left, new RowOf([low, high])) : new Between(left, low, high));
+            if (isSymmetric)
+            {
+                return Negated(isNot, new Binary("BETWEEN SYMMETRIC", left, new RowOf([low, high])));
+            }
+
+            return Negated(isNot, new Between(left, low, high));
         }
 
         if (TryTake("IN"))
@@ -204,7 +253,8 @@ internal partial class PgParser
         }
 
         var isSimilar = TryTake("SIMILAR", "TO");
-        var sign = (isNot ? "!" : "") + (isSimilar ? "~" : TryTake("LIKE") ? "~~" : TryTake("ILIKE") ? "~~*" : throw Wrong());
+        var matchSign = isSimilar ? "~" : ParseLikeOperator();
+        var sign = isNot ? "!" + matchSign : matchSign;
         if (!isSimilar && Quantification(sign, left) is { } quantified)
         {
             return quantified;
@@ -212,7 +262,31 @@ internal partial class PgParser
 
         var pattern = Tighter(Binding.Like);
         List<Expression> parts = TryTake("ESCAPE") ? [pattern, Tighter(Binding.Like)] : [pattern];
-        return new Binary(sign, left, isSimilar ? new Call("SIMILAR_TO_ESCAPE", parts) : parts.Count > 1 ? new Call("LIKE_ESCAPE", parts) : pattern);
+        if (isSimilar)
+        {
+            pattern = new Call("SIMILAR_TO_ESCAPE", parts);
+        }
+        else if (parts.Count > 1)
+        {
+            pattern = new Call("LIKE_ESCAPE", parts);
+        }
+
+        return new Binary(sign, left, pattern);
+    }
+
+    private string ParseLikeOperator()
+    {
+        if (TryTake("LIKE"))
+        {
+            return "~~";
+        }
+
+        if (TryTake("ILIKE"))
+        {
+            return "~~*";
+        }
+
+        throw Wrong();
     }
 
     private Expression Prefixed()
@@ -228,18 +302,34 @@ internal partial class PgParser
             return Number(Take().Text + Take().Text);
         }
 
-        return Current.Is("-") || Current.Is("+") ? new Unary(Take().Text, Tighter(Binding.Sign))
-            : NextBinding() == Binding.Other ? new Unary(Operator(), Tighter(Binding.Other))
-            : Suffixed();
+        if (Current.Is("-") || Current.Is("+"))
+        {
+            return new Unary(Take().Text, Tighter(Binding.Sign));
+        }
+
+        if (NextBinding() == Binding.Other)
+        {
+            return new Unary(Operator(), Tighter(Binding.Other));
+        }
+
+        return Suffixed();
     }
 
     private Literal Number(string digits)
     {
+        if (int.TryParse(digits, CultureInfo.InvariantCulture, out var integer))
+        {
+            return new Literal(integer);
+        }
+
+        if (long.TryParse(digits, CultureInfo.InvariantCulture, out var bigint))
+        {
+            return new Literal(bigint);
+        }
+
         try
         {
-            return int.TryParse(digits, CultureInfo.InvariantCulture, out var small) ? new Literal(small)
-                : long.TryParse(digits, CultureInfo.InvariantCulture, out var large) ? new Literal(large)
-                : new Literal(Decimals.Parse(digits));
+            return new Literal(Decimals.Parse(digits));
         }
         catch (Exception e) when (e is OverflowException or FormatException)
         {
@@ -249,7 +339,8 @@ internal partial class PgParser
 
     private Expression Suffixed()
     {
-        for (var value = Primary(); ; CountOperator())
+        var value = Primary();
+        while (true)
         {
             if (TryTake("::"))
             {
@@ -258,7 +349,16 @@ internal partial class PgParser
             else if (TryTake("["))
             {
                 var from = Current.Is(":") ? null : Expression();
-                value = TryTake(":") ? new Slice(value, from, Current.Is("]") ? null : Expression()) : new Subscript(value, from!);
+                if (TryTake(":"))
+                {
+                    var to = Current.Is("]") ? null : Expression();
+                    value = new Slice(value, from, to);
+                }
+                else
+                {
+                    value = new Subscript(value, from!);
+                }
+
                 Expect("]");
             }
             else if (!Peek().Is("*") && TryTake("."))
@@ -278,6 +378,8 @@ internal partial class PgParser
             {
                 return value;
             }
+
+            CountOperator();
         }
     }
 
@@ -303,11 +405,21 @@ internal partial class PgParser
 
                 return new Parameter(number);
             case TokenKind.Symbol:
-                return InParentheses(() =>
-                    IsQuery ? SubQuery(SubQueryKind.Value, null) : List(Expression) switch { [var single] => single, var items => new RowOf(items) });
+                return InParentheses(ParseSubqueryOrRow);
             default:
                 return Keyword() ?? TypedLiteral() ?? NameOrCall();
         }
+    }
+
+    private Expression ParseSubqueryOrRow()
+    {
+        if (IsQuery)
+        {
+            return SubQuery(SubQueryKind.Value, null);
+        }
+
+        var items = List(Expression);
+        return items is [var single] ? single : new RowOf(items);
     }
 
     /// <returns>Null unless a value begins that a keyword introduces.</returns>
@@ -326,9 +438,11 @@ internal partial class PgParser
             case "CASE":
                 return CaseRest();
             case "CAST":
-                return InParentheses(() => Expression() is var value && TryTake("AS") ? CastTo(value) : throw Wrong());
+                return InParentheses(ParseCastArguments);
+            case "ARRAY" when isCall:
+                return InParentheses(() => SubQuery(SubQueryKind.Array, null));
             case "ARRAY":
-                return isCall ? InParentheses(() => SubQuery(SubQueryKind.Array, null)) : ArrayItems();
+                return ArrayItems();
             case "EXISTS" when isCall:
                 return InParentheses(() => SubQuery(SubQueryKind.Exists, null));
             case "ROW" when isCall:
@@ -346,13 +460,26 @@ internal partial class PgParser
         }
     }
 
+    private Cast ParseCastArguments()
+    {
+        var value = Expression();
+        if (!TryTake("AS"))
+        {
+            throw Wrong();
+        }
+
+        return CastTo(value);
+    }
+
     private Expression ArrayItems()
     {
         Expect("[");
-        var items = Current.Is("]") ? [] : List(() => Current.Is("[") ? Nested(ArrayItems) : Expression());
+        var items = Current.Is("]") ? [] : List(ParseArrayItem);
         Expect("]");
         return new ArrayOf(items);
     }
+
+    private Expression ParseArrayItem() => Current.Is("[") ? Nested(ArrayItems) : Expression();
 
     private Case CaseRest()
     {
@@ -374,10 +501,8 @@ internal partial class PgParser
     /// <returns>Null unless a type and a string come next, as in <c>date '2026-05-01'</c>.</returns>
     private Cast? TypedLiteral()
     {
-        var ahead = Peek().Is("PRECISION") || Peek().Is("VARYING") ? 2 : 1;
-        ahead += Peek(ahead).Is("(") && Peek(ahead + 1).Kind == TokenKind.Integer && Peek(ahead + 2).Is(")") ? 3 : 0;
-        ahead += (Peek(ahead).Is("WITH") || Peek(ahead).Is("WITHOUT")) && Peek(ahead + 1).Is("TIME") ? 3 : 0;
-        if (!IsName || Peek(ahead).Kind != TokenKind.Text)
+        var typeTokenCount = CountTypeNameTokens();
+        if (!IsName || Peek(typeTokenCount).Kind != TokenKind.Text)
         {
             return null;
         }
@@ -392,19 +517,62 @@ internal partial class PgParser
         if (type == PgTypes.Interval && IntervalFields.Any(Current.Is))
         {
             var first = Take().Text;
-            var last = !TryTake("TO") ? first
-                : IntervalFields.SkipWhile(field => field != first).Skip(1).Any(Current.Is) ? Take().Text
-                : throw Wrong();
-            modifier = last == "SECOND" && Current.Is("(") ? Math.Min(InParentheses(WholeNumber), 6) : modifier;
+            var last = TryTake("TO") ? ParseIntervalFieldAfter(first) : first;
+            if (last == "SECOND" && Current.Is("("))
+            {
+                modifier = Math.Min(InParentheses(WholeNumber), MaxFractionDigits);
+            }
+
             literal = IntervalTexts.OfFields(literal, first, last);
         }
 
-        return new Cast(new Literal(literal), type) { Modifier = type == PgTypes.Bpchar && ahead == 1 ? null : modifier };
+        // In a cast, char means char(1). Before a literal, it has no length limit.
+        if (type == PgTypes.Bpchar && typeTokenCount == 1)
+        {
+            modifier = null;
+        }
+
+        return new Cast(new Literal(literal), type) { Modifier = modifier };
+    }
+
+    /// <summary>How many tokens a type would have if it began here, as in <c>timestamp(3) with time zone</c>.</summary>
+    private int CountTypeNameTokens()
+    {
+        var count = Peek().Is("PRECISION") || Peek().Is("VARYING") ? 2 : 1;
+        if (Peek(count).Is("(") && Peek(count + 1).Kind == TokenKind.Integer && Peek(count + 2).Is(")"))
+        {
+            count += 3;
+        }
+
+        var mayHaveZoneClause = Peek(count).Is("WITH") || Peek(count).Is("WITHOUT");
+        if (mayHaveZoneClause && Peek(count + 1).Is("TIME"))
+        {
+            count += 3;
+        }
+
+        return count;
+    }
+
+    private string ParseIntervalFieldAfter(string first)
+    {
+        var smallerFields = IntervalFields.SkipWhile(field => field != first).Skip(1);
+        if (!smallerFields.Any(Current.Is))
+        {
+            throw Wrong();
+        }
+
+        return Take().Text;
     }
 
     private Expression NameOrCall()
     {
-        var names = new List<string> { IsName || (Peek().Is("(") && PgNames.IsFunctionName(Current.Text)) ? Label() : throw Wrong() };
+        var isFunctionName = Peek().Is("(") && PgNames.IsFunctionName(Current.Text);
+        if (!IsName && !isFunctionName)
+        {
+            throw Wrong();
+        }
+
+        var names = new List<string> { Label() };
         while (!Peek().Is("*") && TryTake("."))
         {
             names.Add(Label());
@@ -412,12 +580,21 @@ internal partial class PgParser
 
         if (Current.Is("("))
         {
-            return names is [_] or ["pg_catalog" or "information_schema" or "public", _]
-                ? CallRest(names[^1].ToUpperInvariant())
-                : throw Rejected(SqlError.InvalidSchemaName, $"schema \"{names[^2]}\" does not exist");
+            if (names is not ([_] or ["pg_catalog" or "information_schema" or "public", _]))
+            {
+                throw Rejected(SqlError.InvalidSchemaName, $"schema \"{names[^2]}\" does not exist");
+            }
+
+            return CallRest(names[^1].ToUpperInvariant());
         }
 
         // Within an expression, t.* is the whole row, like t.
-        return TryTake(".", "*") ? new ColumnReference(null, names[^1]) : new ColumnReference(names.Count > 1 ? names[^2] : null, names[^1]);
+        if (TryTake(".", "*"))
+        {
+            return new ColumnReference(null, names[^1]);
+        }
+
+        var source = names.Count > 1 ? names[^2] : null;
+        return new ColumnReference(source, names[^1]);
     }
 }

@@ -24,13 +24,20 @@ internal partial class PgParser
             var at = At;
             for (; Tokens[at].Is("("); at++)
             {
-                if (Tokens[Math.Min(ClosingOf(at) + 1, Tokens.Count - 1)] is { Kind: not TokenKind.End } next && !AfterQuery.Any(next.Is))
+                var next = Tokens[Math.Min(ClosingOf(at) + 1, Tokens.Count - 1)];
+                if (next.Kind != TokenKind.End && !AfterQuery.Any(next.Is))
                 {
                     return false;
                 }
             }
 
-            return Tokens[at].Is("SELECT") || Tokens[at].Is("WITH") || Tokens[at].Is("TABLE") || (Tokens[at].Is("VALUES") && Tokens[at + 1].Is("("));
+            var first = Tokens[at];
+            if (first.Is("VALUES"))
+            {
+                return Tokens[at + 1].Is("(");
+            }
+
+            return first.Is("SELECT") || first.Is("WITH") || first.Is("TABLE");
         }
     }
 
@@ -84,7 +91,12 @@ internal partial class PgParser
             {
                 if (Tokens[at].Is("("))
                 {
-                    open.Push(open.Count < MaxDepth ? at : throw Wrong($"more than {MaxDepth} parentheses are within each other"));
+                    if (open.Count >= MaxDepth)
+                    {
+                        throw Wrong($"more than {MaxDepth} parentheses are within each other");
+                    }
+
+                    open.Push(at);
                 }
                 else if (Tokens[at].Is(")") && open.TryPop(out var from))
                 {
@@ -104,12 +116,11 @@ internal partial class PgParser
         var branches = new List<QueryBranch> { Intersection(SetOperator.UnionAll) };
         while (Current.Is("UNION") || Current.Is("EXCEPT"))
         {
-            branches.Add(Intersection(
-                Take().Is("UNION") ? Quantifier(SetOperator.Union, SetOperator.UnionAll) : Quantifier(SetOperator.Except, SetOperator.ExceptAll)));
+            branches.Add(Intersection(ParseUnionOrExcept()));
         }
 
-        var query = Limited(
-            new QueryExpression(with, branches, TryTake("ORDER", "BY") ? List(Ordering) : [], null, null) { IsRecursive = isRecursive });
+        var orderBy = TryTake("ORDER", "BY") ? List(Ordering) : [];
+        var query = Limited(new QueryExpression(with, branches, orderBy, null, null) { IsRecursive = isRecursive });
         _windows = outerWindows;
         if (Current.Is("FOR"))
         {
@@ -118,6 +129,17 @@ internal partial class PgParser
 
         return query;
     });
+
+    private SetOperator ParseUnionOrExcept()
+    {
+        if (TryTake("UNION"))
+        {
+            return Quantifier(SetOperator.Union, SetOperator.UnionAll);
+        }
+
+        Expect("EXCEPT");
+        return Quantifier(SetOperator.Except, SetOperator.ExceptAll);
+    }
 
     private SetOperator Quantifier(SetOperator distinct, SetOperator all) => !TryTake("DISTINCT") && TryTake("ALL") ? all : distinct;
 
@@ -144,24 +166,47 @@ internal partial class PgParser
             else if (offset is null && TryTake("OFFSET"))
             {
                 offset = Expression();
-                _ = TryTake("ROW") || TryTake("ROWS");
+                if (!TryTake("ROW"))
+                {
+                    TryTake("ROWS");
+                }
             }
             else
             {
-                query = limit is Literal { Value: int rows and >= 0 } ? query with { Limit = rows } : query with { LimitValue = limit };
-                return offset is Literal { Value: int skipped and >= 0 } ? query with { Offset = skipped } : query with { OffsetValue = offset };
+                return WithOffset(WithLimit(query, limit), offset);
             }
         }
     }
+
+    private static QueryExpression WithLimit(QueryExpression query, Expression? limit) => limit switch
+    {
+        Literal { Value: int rows and >= 0 } => query with { Limit = rows },
+        _ => query with { LimitValue = limit },
+    };
+
+    private static QueryExpression WithOffset(QueryExpression query, Expression? offset) => offset switch
+    {
+        Literal { Value: int rows and >= 0 } => query with { Offset = rows },
+        _ => query with { OffsetValue = offset },
+    };
 
     private (string Name, QueryExpression Query) NamedQuery()
     {
         var name = Name();
         var columns = Current.Is("(") ? InParentheses(() => List(Name)) : [];
         Expect("AS");
-        _ = TryTake("MATERIALIZED") || TryTake("NOT", "MATERIALIZED");
+        if (!TryTake("MATERIALIZED"))
+        {
+            TryTake("NOT", "MATERIALIZED");
+        }
+
         var query = InParentheses(QueryExpression);
-        return (name, columns.Count == 0 ? query : Whole(AllOf(new SourceReference("", name) { Query = query, ColumnAliases = columns })));
+        if (columns.Count > 0)
+        {
+            query = Whole(AllOf(new SourceReference("", name) { Query = query, ColumnAliases = columns }));
+        }
+
+        return (name, query);
     }
 
     /// <summary>INTERSECT binds more tightly than UNION and EXCEPT.</summary>
@@ -173,14 +218,33 @@ internal partial class PgParser
             branches.Add(Branch(Quantifier(SetOperator.Intersect, SetOperator.IntersectAll)));
         }
 
-        return branches.Count == 1 ? branches[0] : new QueryBranch(joinedBy, null, new QueryExpression([], branches, [], null, null));
+        if (branches.Count == 1)
+        {
+            return branches[0];
+        }
+
+        return new QueryBranch(joinedBy, null, new QueryExpression([], branches, [], null, null));
     }
 
     private QueryBranch Branch(SetOperator joinedBy)
     {
         CountSource();
-        return Current.Is("(") ? new QueryBranch(joinedBy, null, InParentheses(QueryExpression))
-            : new QueryBranch(joinedBy, TryTake("VALUES") ? AllOf(Rows()) : TryTake("TABLE") ? AllOf(Named()) : Query(), null);
+        if (Current.Is("("))
+        {
+            return new QueryBranch(joinedBy, null, InParentheses(QueryExpression));
+        }
+
+        if (TryTake("VALUES"))
+        {
+            return new QueryBranch(joinedBy, AllOf(Rows()), null);
+        }
+
+        if (TryTake("TABLE"))
+        {
+            return new QueryBranch(joinedBy, AllOf(Named()), null);
+        }
+
+        return new QueryBranch(joinedBy, Query(), null);
     }
 
     private void CountSource()
@@ -190,7 +254,7 @@ internal partial class PgParser
             throw Wrong($"more than {MaxSources} tables and queries are in one statement");
         }
 
-        _sources = _sources + 1;
+        _sources++;
     }
 
     private SourceReference Rows()
@@ -211,16 +275,24 @@ internal partial class PgParser
         var isDistinct = !TryTake("ALL") && TryTake("DISTINCT");
         var distinctOn = isDistinct && TryTake("ON") ? InParentheses(() => List(Expression)) : [];
         // EXISTS (SELECT FROM …) needs no column.
-        var items = Current.Is("FROM") && Peek(-1).Is("SELECT") && At > 2 && Peek(-3).Is("EXISTS")
-            ? [new SelectItem(new Literal(1), "?column?", IsAll: false, null)]
-            : List(Item);
-        var from = Current.Is("INTO") ? throw Missing("SELECT INTO")
-            : TryTake("FROM") ? From()
-            : new JoinedSources(new SourceReference("", null) { IsNone = true }, []);
+        var hasNoItems = Current.Is("FROM") && Peek(-1).Is("SELECT");
+        var isEmptyExists = hasNoItems && At > 2 && Peek(-3).Is("EXISTS");
+        var items = isEmptyExists ? [new SelectItem(new Literal(1), "?column?", IsAll: false, null)] : List(Item);
+        if (Current.Is("INTO"))
+        {
+            throw Missing("SELECT INTO");
+        }
+
+        var from = TryTake("FROM") ? From() : new JoinedSources(new SourceReference("", null) { IsNone = true }, []);
         var where = TryTake("WHERE") ? Expression() : null;
-        var (groupBy, sets) = TryTake("GROUP", "BY") ? GroupBy() : ([], null);
+        var (groupBy, sets) = TryTake("GROUP", "BY") ? ParseGroupBy() : ([], null);
         var having = TryTake("HAVING") ? Expression() : null;
-        At = At == windowsStart ? windowsEnd : At;
+        if (At == windowsStart)
+        {
+            // The WINDOW clause was parsed in advance.
+            At = windowsEnd;
+        }
+
         return new Query(items, from.From, from.Joins, null, where, groupBy, [], having, null, null)
         {
             IsDistinct = isDistinct && distinctOn.Count == 0,
@@ -255,24 +327,46 @@ internal partial class PgParser
             return new SelectItem(value, null, IsAll: true, null);
         }
 
-        var alias = TryTake("AS") || IsAlias ? Label() : value is ColumnReference ? null : PgNames.Of(value);
+        string? alias = null;
+        if (TryTake("AS") || IsAlias)
+        {
+            alias = Label();
+        }
+        else if (value is not ColumnReference)
+        {
+            alias = PgNames.Of(value);
+        }
+
         return new SelectItem(value, alias, IsAll: false, null);
     }
 
-    private bool IsAlias => IsName && !(Current.Is("EMIT") && (Peek().Is("CHANGES") || Peek().Is("FINAL")));
+    private bool IsAlias => IsName && !IsEmitClause;
+
+    private bool IsEmitClause => Current.Is("EMIT") && (Peek().Is("CHANGES") || Peek().Is("FINAL"));
 
     private Ordering Ordering()
     {
         var value = Expression();
         var isDescending = !TryTake("ASC") && TryTake("DESC");
-        return new Ordering(value, isDescending, TryTake("NULLS", "FIRST") || (!TryTake("NULLS", "LAST") && isDescending));
+
+        // By default, nulls sort as the largest values.
+        var nullsFirst = isDescending;
+        if (TryTake("NULLS", "FIRST"))
+        {
+            nullsFirst = true;
+        }
+        else if (TryTake("NULLS", "LAST"))
+        {
+            nullsFirst = false;
+        }
+
+        return new Ordering(value, isDescending, nullsFirst);
     }
 
-    private (List<Expression> GroupBy, IReadOnlyList<IReadOnlyList<int>>? Sets) GroupBy()
+    private (List<Expression> GroupBy, IReadOnlyList<IReadOnlyList<int>>? Sets) ParseGroupBy()
     {
         TryTake("ALL");
-        var sets = List(GroupingElement)
-            .Aggregate((all, next) => Bounded(all.SelectMany(items => next.Select(other => items.Concat(other).ToList()))));
+        var sets = List(GroupingElement).Aggregate(CrossGroupingSets);
         if (sets is [{ Count: > 0 } only])
         {
             return (only, null);
@@ -280,8 +374,15 @@ internal partial class PgParser
 
         var groups = sets.SelectMany(set => set).DistinctBy(ExpressionText.Of).ToList();
         var texts = groups.ConvertAll(ExpressionText.Of);
-        return (groups, sets.ConvertAll<IReadOnlyList<int>>(set => [.. set.Select(group => texts.IndexOf(ExpressionText.Of(group))).Distinct()]));
+        return (groups, sets.ConvertAll(GetGroupIndexes));
+
+        IReadOnlyList<int> GetGroupIndexes(List<Expression> set) =>
+            [.. set.Select(group => texts.IndexOf(ExpressionText.Of(group))).Distinct()];
     }
+
+    /// <summary>Several items of GROUP BY stand for the cross product of their grouping sets.</summary>
+    private List<List<Expression>> CrossGroupingSets(List<List<Expression>> left, List<List<Expression>> right) =>
+        Bounded(left.SelectMany(leftSet => right.Select(rightSet => leftSet.Concat(rightSet).ToList())));
 
     /// <summary>The sets of expressions that one item of GROUP BY stands for.</summary>
     private List<List<Expression>> GroupingElement()
@@ -291,24 +392,42 @@ internal partial class PgParser
             return Bounded(InParentheses(() => List(() => Nested(GroupingElement))).SelectMany(sets => sets));
         }
 
-        if (!(Current.Is("ROLLUP") || Current.Is("CUBE")) || !Peek().Is("("))
+        var isRollupOrCube = Current.Is("ROLLUP") || Current.Is("CUBE");
+        if (!isRollupOrCube || !Peek().Is("("))
         {
             return [TryTake("(", ")") ? [] : Group()];
         }
 
         var isRollup = Take().Is("ROLLUP");
         var groups = InParentheses(() => List(Group));
-        return isRollup
-            ? Bounded(Enumerable.Range(0, groups.Count + 1).Select(left => groups.SkipLast(left).SelectMany(group => group).ToList()))
-            : groups.Aggregate(
-                new List<List<Expression>> { new() }, (all, group) => Bounded(all.SelectMany(set => new[] { [.. set, .. group], set })));
+        return isRollup ? ExpandRollup(groups) : ExpandCube(groups);
+    }
+
+    /// <summary>Every prefix of the groups, the longest first.</summary>
+    private List<List<Expression>> ExpandRollup(List<List<Expression>> groups)
+    {
+        var prefixes = Enumerable.Range(0, groups.Count + 1).Select(groups.SkipLast);
+        return Bounded(prefixes.Select(prefix => prefix.SelectMany(group => group).ToList()));
+    }
+
+    /// <summary>Every subset of the groups.</summary>
+    private List<List<Expression>> ExpandCube(List<List<Expression>> groups)
+    {
+        List<List<Expression>> sets = [[]];
+        foreach (var group in groups)
+        {
+            sets = Bounded(sets.SelectMany(set => new[] { [.. set, .. group], set }));
+        }
+
+        return sets;
     }
 
     private List<Expression> Group() => Expression() switch { RowOf row => [.. row.Items], var value => [value] };
 
     private List<List<Expression>> Bounded(IEnumerable<List<Expression>> sets)
     {
-        if (sets.Take(MaxGroupingSets + 1).ToList() is not { Count: <= MaxGroupingSets } all)
+        var all = sets.Take(MaxGroupingSets + 1).ToList();
+        if (all.Count > MaxGroupingSets)
         {
             throw Wrong($"more than {MaxGroupingSets} grouping sets");
         }
@@ -322,11 +441,18 @@ internal partial class PgParser
         var joins = first.Joins.ToList();
         while (TryTake(","))
         {
-            // A comma binds less tightly than JOIN. For the other joins, that changes nothing.
+            // A comma binds less tightly than JOIN. That matters only for RIGHT, FULL, NATURAL and USING joins.
             var next = Joins();
-            var isApart = next.Joins.Any(join => join.Kind is "RIGHT" or "OUTER" || join.IsNatural || join.Using.Count > 0);
-            joins.Add(JoinOf("CROSS", isApart ? new SourceReference("", null) { Joined = next } : next.From) with { IsComma = true });
-            joins.AddRange(isApart ? [] : next.Joins);
+            var needsNesting = next.Joins.Any(join => join.Kind is "RIGHT" or "OUTER" || join.IsNatural || join.Using.Count > 0);
+            if (needsNesting)
+            {
+                joins.Add(JoinOf("CROSS", new SourceReference("", null) { Joined = next }) with { IsComma = true });
+            }
+            else
+            {
+                joins.Add(JoinOf("CROSS", next.From) with { IsComma = true });
+                joins.AddRange(next.Joins);
+            }
         }
 
         return first with { Joins = joins };
@@ -343,9 +469,12 @@ internal partial class PgParser
             var isNatural = TryTake("NATURAL");
             if (JoinKind() is not { } kind)
             {
-                return isNatural ? throw Wrong()
-                    : from is { Joined: { } inner, Alias: null } ? inner with { Joins = [.. inner.Joins, .. joins] }
-                    : new JoinedSources(from, joins);
+                if (isNatural)
+                {
+                    throw Wrong();
+                }
+
+                break;
             }
 
             if (isNatural || kind == "CROSS")
@@ -356,24 +485,45 @@ internal partial class PgParser
 
             // Further joins before the ON belong to the right side.
             var right = Nested(Joins);
-            var join = JoinOf(kind, right.Joins.Count == 0 ? right.From : new SourceReference("", null) { Joined = right });
-            joins.Add(
-                TryTake("ON") ? join with { On = Expression() }
-                : TryTake("USING") ? join with { Using = InParentheses(() => List(Name)) }
-                : throw Wrong());
+            var rightSource = right.Joins.Count == 0 ? right.From : new SourceReference("", null) { Joined = right };
+            var join = JoinOf(kind, rightSource);
+            if (TryTake("ON"))
+            {
+                joins.Add(join with { On = Expression() });
+            }
+            else if (TryTake("USING"))
+            {
+                joins.Add(join with { Using = InParentheses(() => List(Name)) });
+            }
+            else
+            {
+                throw Wrong();
+            }
         }
+
+        // Joins are left-associative, so parentheses around the first ones can be dropped.
+        if (from is { Joined: { } inner, Alias: null })
+        {
+            return inner with { Joins = [.. inner.Joins, .. joins] };
+        }
+
+        return new JoinedSources(from, joins);
     }
 
     /// <returns>Null where no join follows.</returns>
     private string? JoinKind()
     {
-        var kind = Current is { Kind: TokenKind.Word, Text: "INNER" or "CROSS" or "LEFT" or "RIGHT" or "FULL" } ? Take().Text : null;
-        if (kind is null)
+        if (Current is not { Kind: TokenKind.Word, Text: "INNER" or "CROSS" or "LEFT" or "RIGHT" or "FULL" })
         {
             return TryTake("JOIN") ? "INNER" : null;
         }
 
-        _ = kind is "INNER" or "CROSS" || TryTake("OUTER");
+        var kind = Take().Text;
+        if (kind is "LEFT" or "RIGHT" or "FULL")
+        {
+            TryTake("OUTER");
+        }
+
         Expect("JOIN");
         return kind == "FULL" ? "OUTER" : kind;
     }
@@ -385,12 +535,18 @@ internal partial class PgParser
         SourceReference source;
         if (TryTake("("))
         {
-            source = IsQuery ? new SourceReference("", null) { Query = QueryExpression() } : new SourceReference("", null) { Joined = Nested(Joins) };
-            source = source.Query is { With: [], Branches: [{ Select.From: { Values: not null, Alias: "*VALUES*" } rows }], OrderBy: [] } query
-                && !HasLimits(query) ? rows : source;
+            if (IsQuery)
+            {
+                source = CreateSubquerySource(QueryExpression());
+            }
+            else
+            {
+                source = new SourceReference("", null) { Joined = Nested(Joins) };
+            }
+
             Expect(")");
         }
-        else if (Peek().Is("(") || (Peek().Is(".") && Peek(3).Is("(")))
+        else if (IsAtFunctionCall())
         {
             var call = Primary() as Call ?? throw Wrong();
             source = WindowTables.Find(call, _relations)
@@ -413,6 +569,21 @@ internal partial class PgParser
         }
 
         return source with { IsLateral = isLateral };
+    }
+
+    /// <summary>Whether <c>name(</c> or <c>schema.name(</c> comes next.</summary>
+    private bool IsAtFunctionCall() => Peek().Is("(") || (Peek().Is(".") && Peek(3).Is("("));
+
+    private static SourceReference CreateSubquerySource(QueryExpression query)
+    {
+        // A bare VALUES list is a source already, and needs no query around it.
+        var hasNoClauses = query is { With: [], OrderBy: [] } && !HasLimits(query);
+        if (hasNoClauses && query.Branches is [{ Select.From: { Values: not null, Alias: "*VALUES*" } rows }])
+        {
+            return rows;
+        }
+
+        return new SourceReference("", null) { Query = query };
     }
 
     /// <summary>Reads a name with its schema. A database before the schema is ignored, because there is only one.</summary>

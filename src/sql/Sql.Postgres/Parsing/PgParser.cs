@@ -6,6 +6,12 @@ namespace Milena.Sql.Postgres.Parsing;
 /// <summary>Reads PostgreSQL's dialect into the same syntax trees as ksqlDB's. This part has names and types.</summary>
 internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(text))
 {
+    // PostgreSQL's limits for type modifiers.
+    private const int MaxFractionDigits = 6;
+    private const int MaxCharacterLength = 10_485_760;
+    private const int RealMantissaBits = 24;
+    private const int DoubleMantissaBits = 53;
+
     /// <summary>The texts of the statements, without their semicolons and without empty ones.</summary>
     /// <exception cref="SqlException">A string or comment is not terminated.</exception>
     public static List<string> Split(string text)
@@ -17,14 +23,23 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
         foreach (var token in PgLexer.Scan(text))
         {
             StatementBudget.Step(token.Is(";") ? Sizes.Entry : 0);
+            var isInStatement = end > start;
             if (token.Is(";") || token.Kind == TokenKind.End)
             {
-                statements.AddRange(end > start ? [text[start..end]] : []);
+                if (isInStatement)
+                {
+                    statements.Add(text[start..end]);
+                }
+
                 start = end;
             }
             else
             {
-                start = end > start ? start : token.Start;
+                if (!isInStatement)
+                {
+                    start = token.Start;
+                }
+
                 end = token.End;
             }
         }
@@ -54,13 +69,21 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
     protected bool IsName => Current.Kind == TokenKind.QuotedName || (Current.Kind == TokenKind.Word && PgNames.IsColumnName(Current.Text));
 
     /// <summary>PostgreSQL's syntax errors name only the token, so <paramref name="problem"/> is left out.</summary>
-    protected override SqlException Wrong(string problem) => problem.StartsWith("more than", StringComparison.Ordinal)
-        ? Rejected(SqlError.StatementTooComplex, problem)
-        : Wrong();
+    protected override SqlException Wrong(string problem)
+    {
+        var isLimitExceeded = problem.StartsWith("more than", StringComparison.Ordinal);
+        return isLimitExceeded ? Rejected(SqlError.StatementTooComplex, problem) : Wrong();
+    }
 
-    protected SqlException Wrong() => Rejected(
-        SqlError.SyntaxError,
-        Current.Kind == TokenKind.End ? "syntax error at end of input" : $"syntax error at or near \"{Text[Current.Start..Current.End]}\"");
+    protected SqlException Wrong()
+    {
+        if (Current.Kind == TokenKind.End)
+        {
+            return Rejected(SqlError.SyntaxError, "syntax error at end of input");
+        }
+
+        return Rejected(SqlError.SyntaxError, $"syntax error at or near \"{Text[Current.Start..Current.End]}\"");
+    }
 
     protected SqlException Rejected(string state, string message) => new(message) { State = state, Position = Current.Start + 1 };
 
@@ -109,12 +132,11 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
 
     private int WholeNumber()
     {
-        if (Current.Kind != TokenKind.Integer || !int.TryParse(Current.Text, CultureInfo.InvariantCulture, out var read))
+        if (Current.Kind != TokenKind.Integer || !int.TryParse(Current.Text, CultureInfo.InvariantCulture, out var number))
         {
             throw Wrong();
         }
 
-        var number = read;
         Take();
         return number;
     }
@@ -127,7 +149,11 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
         while (TryTake("["))
         {
             isArray = true;
-            At += Current.Kind == TokenKind.Integer ? 1 : 0;
+            if (Current.Kind == TokenKind.Integer)
+            {
+                At++;
+            }
+
             Expect("]");
         }
 
@@ -148,11 +174,11 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
         }
 
         var start = Current.Start;
-        var isWord = Current.Kind == TokenKind.Word && (At == 0 || !Before.Is("."));
+        var mayBeKeyword = Current.Kind == TokenKind.Word && (At == 0 || !Before.Is("."));
         var name = Label() switch
         {
-            "double" when isWord && TryTake("PRECISION") => "float8",
-            "character" or "char" when isWord => TryTake("VARYING") ? "varchar" : "character",
+            "double" when mayBeKeyword && TryTake("PRECISION") => "float8",
+            "character" or "char" when mayBeKeyword => TryTake("VARYING") ? "varchar" : "character",
             var label => label,
         };
         var sizes = Current.Is("(") ? InParentheses(() => List(WholeNumber)) : [];
@@ -163,15 +189,40 @@ internal partial class PgParser(string text) : TokenReader(text, PgLexer.Read(te
 
         var type = PgTypes.Find(name)
             ?? throw new SqlException($"type \"{name}\" does not exist") { State = SqlError.UndefinedObject, Position = start + 1 };
+        return ApplyTypeModifiers(type, name, sizes);
+    }
+
+    /// <param name="sizes">The numbers in parentheses after the type's name.</param>
+    private (SqlType Type, int? Modifier) ApplyTypeModifiers(SqlType type, string name, List<int> sizes)
+    {
+        if (PgTypes.IsAbsent(type))
+        {
+            return (type, null);
+        }
+
+        if (sizes.Count == 0)
+        {
+            return (type, name == "character" ? 1 : null);
+        }
+
+        if (type == PgTypes.Numeric && sizes.Count <= 2)
+        {
+            var precision = sizes[0];
+            var scale = sizes.ElementAtOrDefault(1);
+            if (precision is >= 1 and <= Decimals.MaxDigits && scale <= precision)
+            {
+                return (new DecimalType(precision, scale), null);
+            }
+        }
+
+        var hasLength = type == PgTypes.Varchar || type == PgTypes.Bpchar;
+        var hasFractionalSeconds = PgTypes.IsTimestamp(type) || type == SqlType.Time || type == PgTypes.Interval;
         return sizes switch
         {
-            _ when PgTypes.IsAbsent(type) => (type, null),
-            [] => (type, name == "character" ? 1 : null),
-            [>= 1 and <= Decimals.MaxDigits, ..] and ([_] or [_, _]) when type == PgTypes.Numeric && sizes.ElementAtOrDefault(1) <= sizes[0] =>
-                (new DecimalType(sizes[0], sizes.ElementAtOrDefault(1)), null),
-            [>= 1 and <= 53 and var bits] when name == "float" => (bits <= 24 ? PgTypes.Real : type, null),
-            [>= 1 and <= 10_485_760 and var length] when type == PgTypes.Varchar || type == PgTypes.Bpchar => (type, length),
-            [var digits] when PgTypes.IsTimestamp(type) || type == SqlType.Time || type == PgTypes.Interval => (type, Math.Min(digits, 6)),
+            [>= 1 and <= RealMantissaBits] when name == "float" => (PgTypes.Real, null),
+            [>= 1 and <= DoubleMantissaBits] when name == "float" => (type, null),
+            [>= 1 and <= MaxCharacterLength] when hasLength => (type, sizes[0]),
+            [var digits] when hasFractionalSeconds => (type, Math.Min(digits, MaxFractionDigits)),
             _ => throw Rejected(SqlError.InvalidParameterValue, $"invalid type modifier for type {PgTypes.Display(type)}"),
         };
     }

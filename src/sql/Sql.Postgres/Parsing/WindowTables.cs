@@ -24,21 +24,32 @@ internal static class WindowTables
         }
 
         var isHop = call.Name == "HOP";
-        if (call.Arguments is not [ColumnReference name, ColumnReference time, ..] || call.Arguments.Count != (isHop ? 4 : 3))
+        var argumentCount = isHop ? 4 : 3;
+        if (call.Arguments is not [ColumnReference name, ColumnReference time, ..] || call.Arguments.Count != argumentCount)
         {
-            throw SqlError.Of(
-                SqlError.UndefinedFunction,
-                $"write {(isHop ? "hop(source, time_column, slide, size)" : "tumble(source, time_column, size)")}, with intervals such as '1 minute'");
+            var usage = isHop ? "hop(source, time_column, slide, size)" : "tumble(source, time_column, size)";
+            throw SqlError.Of(SqlError.UndefinedFunction, $"write {usage}, with intervals such as '1 minute'");
         }
 
         var source = new SourceReference(name.Name, null) { Schema = name.Source };
         relations.Add(source);
         var slide = new Cast(call.Arguments[2], PgTypes.Interval);
         var size = new Cast(call.Arguments[^1], PgTypes.Interval);
-        Call Bin(Expression value) => new("DATE_BIN", [slide, value, new Literal("1970-01-01 00:00:00+00")]);
-        var start = isHop ? new Call("GENERATE_SERIES", [new Binary("+", Bin(new Binary("-", time, size)), slide), time, slide]) : Bin(time);
-        return With(With(source, start, Start), new Binary("+", new ColumnReference(null, Start), size), "window_end");
+        var start = isHop ? CreateHopStarts(time, slide, size) : AlignToSlide(time, slide);
+        var end = new Binary("+", new ColumnReference(null, Start), size);
+        var sourceWithStart = With(source, start, Start);
+        return With(sourceWithStart, end, "window_end");
     }
+
+    /// <summary>The starts of all hopping windows that contain a time.</summary>
+    private static Call CreateHopStarts(Expression time, Expression slide, Expression size)
+    {
+        var earliestStart = new Binary("+", AlignToSlide(new Binary("-", time, size), slide), slide);
+        return new Call("GENERATE_SERIES", [earliestStart, time, slide]);
+    }
+
+    private static Call AlignToSlide(Expression time, Expression slide) =>
+        new("DATE_BIN", [slide, time, new Literal("1970-01-01 00:00:00+00")]);
 
     private static SourceReference With(SourceReference source, Expression value, string column)
     {

@@ -11,10 +11,21 @@ namespace Milena.Sql.Postgres.PullQueries;
 internal static class ComputedRows
 {
     /// <param name="resolve">Resolves subqueries and references to other sources.</param>
-    public static Relation Of(SourceReference reference, Func<Expression, Expression> resolve, PgCompiler compiler, Run run) =>
-        reference.Function is { } call ? OfFunction(reference, (Call)resolve(call), compiler, run)
-            : reference.Values is { } values ? OfValues([.. values.Select(row => row.Select(resolve).Select(compiler.Compile).ToList())], compiler)
-            : Relation.Of([], () => new object?[][] { [] }.ToAsyncEnumerable());
+    public static Relation Of(SourceReference reference, Func<Expression, Expression> resolve, PgCompiler compiler, Run run)
+    {
+        if (reference.Function is { } call)
+        {
+            return OfFunction(reference, (Call)resolve(call), compiler, run);
+        }
+
+        if (reference.Values is { } values)
+        {
+            var rows = values.Select(row => row.Select(resolve).Select(compiler.Compile).ToList());
+            return OfValues([.. rows], compiler);
+        }
+
+        return Relation.Of([], () => new object?[][] { [] }.ToAsyncEnumerable());
+    }
 
     /// <summary>Evaluates the functions that return sets in a select list. Each adds a column, and a row is repeated for the longest set.</summary>
     /// <param name="values">The expressions of the select list. Each such call in them is replaced by its column.</param>
@@ -44,33 +55,70 @@ internal static class ComputedRows
     /// <summary>The fields of a struct become columns. A function that returns no set gives one row.</summary>
     private static Relation OfFunction(SourceReference reference, Call call, PgCompiler compiler, Run run)
     {
-        List<Compiled> sets = call is { Name: "UNNEST", Arguments.Count: > 1 }
-            ? [.. call.Arguments.Select(array => compiler.Table(call with { Arguments = [array] }))]
-            : [PgFunctions.All.IsTable(call.Name) ? compiler.Table(call) : OneItem(compiler.Compile(call))];
-        List<ScopeColumn> columns =
-        [
-            .. sets.SelectMany(set => set.Type is StructType fields
-                ? fields.Fields.Select(field => new ScopeColumn(null, field.Name, field.Type))
-                : [new ScopeColumn(null, sets.Count == 1 ? reference.Known : reference.Name, set.Type ?? SqlType.String)]),
-            .. reference.WithOrdinality ? new[] { new ScopeColumn(null, "ordinality", SqlType.Bigint) } : [],
-        ];
-        return Relation.Of(columns, () => Read().ToAsyncEnumerable());
-
-        IEnumerable<object?[]> Read()
+        var sets = CompileSets(call, compiler);
+        var columns = new List<ScopeColumn>();
+        foreach (var set in sets)
         {
-            var number = 0L;
-            var hasFields = sets.Exists(set => set.Type is StructType);
-            foreach (var items in SideBySide(sets, [], run))
+            if (set.Type is StructType fields)
             {
-                var row = hasFields ? [.. items.SelectMany((item, index) => Spread(item, sets[index].Type))] : items;
-                yield return reference.WithOrdinality ? [.. row, ++number] : row;
+                columns.AddRange(fields.Fields.Select(field => new ScopeColumn(null, field.Name, field.Type)));
+            }
+            else
+            {
+                var name = sets.Count == 1 ? reference.Known : reference.Name;
+                columns.Add(new ScopeColumn(null, name, set.Type ?? SqlType.String));
             }
         }
 
-        static object?[] Spread(object? item, SqlType? type) =>
-            type is StructType fields ? (object?[]?)item ?? new object?[fields.Fields.Count] : [item];
+        if (reference.WithOrdinality)
+        {
+            columns.Add(new ScopeColumn(null, "ordinality", SqlType.Bigint));
+        }
 
-        static Compiled OneItem(Compiled value) => new(value.Type, row => new[] { value.Evaluate(row) });
+        return Relation.Of(columns, () => ReadRows().ToAsyncEnumerable());
+
+        IEnumerable<object?[]> ReadRows()
+        {
+            var ordinal = 0L;
+            var hasFields = sets.Exists(set => set.Type is StructType);
+            foreach (var items in SideBySide(sets, [], run))
+            {
+                var row = items;
+                if (hasFields)
+                {
+                    row = [.. items.SelectMany((item, index) => FlattenStruct(item, sets[index].Type))];
+                }
+
+                ordinal++;
+                yield return reference.WithOrdinality ? [.. row, ordinal] : row;
+            }
+        }
+    }
+
+    private static List<Compiled> CompileSets(Call call, PgCompiler compiler)
+    {
+        if (call is { Name: "UNNEST", Arguments.Count: > 1 })
+        {
+            return [.. call.Arguments.Select(array => compiler.Table(call with { Arguments = [array] }))];
+        }
+
+        if (PgFunctions.All.IsTable(call.Name))
+        {
+            return [compiler.Table(call)];
+        }
+
+        var scalar = compiler.Compile(call);
+        return [new Compiled(scalar.Type, row => new[] { scalar.Evaluate(row) })];
+    }
+
+    private static object?[] FlattenStruct(object? item, SqlType? type)
+    {
+        if (type is not StructType fields)
+        {
+            return [item];
+        }
+
+        return (object?[]?)item ?? new object?[fields.Fields.Count];
     }
 
     /// <summary>The first items of all sets, then the second ones, and so on. A set that has ended gives nulls.</summary>
@@ -88,7 +136,8 @@ internal static class ComputedRows
                 {
                     if (readers[i].MoveNext())
                     {
-                        (items[i], hasAny) = (readers[i].Current, true);
+                        items[i] = readers[i].Current;
+                        hasAny = true;
                     }
                 }
 

@@ -21,7 +21,15 @@ internal sealed class FloatSum(bool isSingle, bool isAverage) : Accumulator
 
     public override void Merge(Accumulator later) => Add(((FloatSum)later)._sum, ((FloatSum)later)._count);
 
-    public override object? Result() => _count == 0 ? null : _sum / (isAverage ? _count : 1);
+    public override object? Result()
+    {
+        if (_count == 0)
+        {
+            return null;
+        }
+
+        return isAverage ? _sum / _count : _sum;
+    }
 
     private void Add(double value, long count)
     {

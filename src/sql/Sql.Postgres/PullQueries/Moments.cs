@@ -9,14 +9,19 @@ internal sealed class Moments(Func<Moments, double?> finish) : Accumulator
 {
     public double Count { get; private set; }
 
+    /// <summary>The sum of x.</summary>
     public double X { get; private set; }
 
+    /// <summary>The sum of y.</summary>
     public double Y { get; private set; }
 
+    /// <summary>The sum of the squared deviations of x from its mean.</summary>
     public double Xx { get; private set; }
 
+    /// <summary>The sum of the squared deviations of y from its mean.</summary>
     public double Yy { get; private set; }
 
+    /// <summary>The sum of the products of both deviations.</summary>
     public double Xy { get; private set; }
 
     public override void Add(object?[] arguments, Run.Holding held)
@@ -26,17 +31,17 @@ internal sealed class Moments(Func<Moments, double?> finish) : Accumulator
             return;
         }
 
-        Count = Count + 1;
-        X = X + x;
-        Y = Y + y;
+        Count++;
+        X += x;
+        Y += y;
 
         // For the first row the deviations are 0, or NaN if a value is not finite.
         var dx = (x * Count) - X;
         var dy = (y * Count) - Y;
         var scale = Count > 1 ? 1 / (Count * (Count - 1)) : 0;
-        Xx = Xx + (dx * dx * scale);
-        Yy = Yy + (dy * dy * scale);
-        Xy = Xy + (dx * dy * scale);
+        Xx += dx * dx * scale;
+        Yy += dy * dy * scale;
+        Xy += dx * dy * scale;
     }
 
     public override void Merge(Accumulator later)
@@ -47,17 +52,17 @@ internal sealed class Moments(Func<Moments, double?> finish) : Accumulator
             var dx = (X / Count) - (other.X / other.Count);
             var dy = (Y / Count) - (other.Y / other.Count);
             var weight = Count * other.Count / (Count + other.Count);
-            Xx = Xx + (weight * dx * dx);
-            Yy = Yy + (weight * dy * dy);
-            Xy = Xy + (weight * dx * dy);
+            Xx += weight * dx * dx;
+            Yy += weight * dy * dy;
+            Xy += weight * dx * dy;
         }
 
-        Count = Count + other.Count;
-        X = X + other.X;
-        Y = Y + other.Y;
-        Xx = Xx + other.Xx;
-        Yy = Yy + other.Yy;
-        Xy = Xy + other.Xy;
+        Count += other.Count;
+        X += other.X;
+        Y += other.Y;
+        Xx += other.Xx;
+        Yy += other.Yy;
+        Xy += other.Xy;
     }
 
     public override object? Result() => Count == 0 ? null : finish(this);
@@ -80,28 +85,44 @@ internal sealed class ExactVariance(bool isSample, bool isRoot) : Accumulator
         }
     }
 
-    public override void Merge(Accumulator later) => Add(((ExactVariance)later)._count, ((ExactVariance)later)._sum, ((ExactVariance)later)._squares);
+    public override void Merge(Accumulator later)
+    {
+        var other = (ExactVariance)later;
+        Add(other._count, other._sum, other._squares);
+    }
 
     public override object? Result()
     {
-        if (_count <= (isSample ? 1 : 0))
+        var degreesOfFreedom = isSample ? _count - 1 : _count;
+        if (degreesOfFreedom <= 0)
         {
             return null;
         }
 
-        var spread = PgNumbers.Subtract(PgNumbers.Multiply(_count, _squares), PgNumbers.Multiply(_sum, _sum));
-        if (Decimals.Compare(spread, 0m) <= 0)
+        var numerator = PgNumbers.Subtract(PgNumbers.Multiply(_count, _squares), PgNumbers.Multiply(_sum, _sum));
+        if (Decimals.Compare(numerator, 0m) <= 0)
         {
             return 0m;
         }
 
-        var variance = PgNumbers.Divide(spread, PgNumbers.Multiply(_count, isSample ? _count - 1 : _count));
-        var (unscaled, scale) = Decimals.PartsOf(variance);
+        var variance = PgNumbers.Divide(numerator, PgNumbers.Multiply(_count, degreesOfFreedom));
+        if (!isRoot)
+        {
+            return variance;
+        }
 
         // Compute one extra digit, and round by it.
-        return isRoot ? Decimals.Of((PgPowers.IntegerSqrt(unscaled * Decimals.Power(scale + 2)) + 5) / 10, scale) : variance;
+        var (unscaled, scale) = Decimals.PartsOf(variance);
+        var root = PgPowers.IntegerSqrt(unscaled * Decimals.Power(scale + 2));
+        return Decimals.Of((root + 5) / 10, scale);
     }
 
-    private void Add(long count, object sum, object squares) =>
-        (_count, _sum, _squares) = (_count + count, PgNumbers.Add(_sum, sum), PgNumbers.Add(_squares, squares));
+    private void Add(long count, object sum, object squares)
+    {
+        // An overflow in either addition leaves the state unchanged.
+        var newSum = PgNumbers.Add(_sum, sum);
+        _squares = PgNumbers.Add(_squares, squares);
+        _sum = newSum;
+        _count += count;
+    }
 }

@@ -8,9 +8,9 @@ namespace Milena.Sql.Postgres.PullQueries;
 /// front, the whole frame becomes the new front. So each row is added at most twice, and no function needs an inverse.
 /// A function that is not associative has no front. As in PostgreSQL, it starts again whenever the start moves.
 /// </remarks>
-/// <param name="held">Counts the states.</param>
-/// <param name="heldArguments">Counts the cached arguments.</param>
-internal sealed class MovingAggregate(Aggregation function, List<object?[]> rows, Run.Holding held, Run.Holding heldArguments, Run run)
+/// <param name="stateMemory">Counts the states.</param>
+/// <param name="argumentMemory">Counts the cached arguments.</param>
+internal sealed class MovingAggregate(Aggregation function, List<object?[]> rows, Run.Holding stateMemory, Run.Holding argumentMemory, Run run)
 {
     private static readonly object?[] FilteredOut = new object?[1];
 
@@ -47,15 +47,15 @@ internal sealed class MovingAggregate(Aggregation function, List<object?[]> rows
 
         _start = start;
         _end = end;
-        var whole = _back;
+        var frameState = _back;
         if (start < _middle)
         {
-            whole = function.Begin();
-            whole.Merge(_front[_middle - start - 1]);
-            whole.Merge(_back);
+            frameState = function.Begin();
+            frameState.Merge(_front[_middle - start - 1]);
+            frameState.Merge(_back);
         }
 
-        _result = whole.Result();
+        _result = frameState.Result();
         return _result;
     }
 
@@ -63,20 +63,20 @@ internal sealed class MovingAggregate(Aggregation function, List<object?[]> rows
     {
         // The first frame gets no front and no cache, because most frames never move their start.
         var hasMoved = _start >= 0;
-        held.Dispose();
+        stateMemory.Dispose();
         _front.Clear();
         _back = function.Begin();
         _middle = hasMoved && _back.IsAssociative ? end : start;
         _end = _middle;
         if (hasMoved && !_back.IsAssociative && _arguments is null)
         {
-            heldArguments.Grow((long)IntPtr.Size * rows.Count);
+            argumentMemory.Grow((long)IntPtr.Size * rows.Count);
             _arguments = new object?[]?[rows.Count];
         }
 
         for (var index = _middle - 1; index >= start; index--)
         {
-            held.Grow(Sizes.State + Sizes.Entry);
+            stateMemory.Grow(Sizes.State + Sizes.Entry);
             var suffix = function.Begin();
             Add(suffix, index);
             if (_front.Count > 0)
@@ -93,7 +93,7 @@ internal sealed class MovingAggregate(Aggregation function, List<object?[]> rows
         run.Cancellation.ThrowIfCancellationRequested();
         if (_arguments is null)
         {
-            function.Add(state, rows[index], _buffer, held);
+            function.Add(state, rows[index], _buffer, stateMemory);
             return;
         }
 
@@ -101,13 +101,13 @@ internal sealed class MovingAggregate(Aggregation function, List<object?[]> rows
         if (arguments is null)
         {
             arguments = function.ArgumentsOf(rows[index]) ?? FilteredOut;
-            heldArguments.Grow(Sizes.Of(arguments));
+            argumentMemory.Grow(Sizes.Of(arguments));
             _arguments[index] = arguments;
         }
 
         if (arguments != FilteredOut)
         {
-            state.Add(arguments, held);
+            state.Add(arguments, stateMemory);
         }
     }
 }
