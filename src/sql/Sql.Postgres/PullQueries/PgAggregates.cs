@@ -14,11 +14,11 @@ internal sealed class PgAggregates
     /// <summary>Each gives null for arguments that it does not accept.</summary>
     private static readonly Dictionary<string, Func<PgAggregates, Aggregation?>> All = new()
     {
-        ["COUNT"] = call => call._call.Arguments.Count == 1 ? new Aggregation(SqlType.Bigint, call._arguments, () => new CountAccumulator()) : null,
+        ["COUNT"] = call => call.CreateCount(),
         ["SUM"] = call => call.Sum(),
         ["AVG"] = call => call.Average(),
-        ["MIN"] = call => call.Best(-1),
-        ["MAX"] = call => call.Best(1),
+        ["MIN"] = call => call.Best(sign: -1),
+        ["MAX"] = call => call.Best(sign: 1),
         ["ANY_VALUE"] = call => call.Fold(call.Only, (item, _) => item),
         ["BOOL_AND"] = call => call.Logic((left, right) => left && right),
         ["EVERY"] = call => call.Logic((left, right) => left && right),
@@ -26,8 +26,7 @@ internal sealed class PgAggregates
         ["BIT_AND"] = call => call.Bits((left, right) => left & right),
         ["BIT_OR"] = call => call.Bits((left, right) => left | right),
         ["BIT_XOR"] = call => call.Bits((left, right) => left ^ right),
-        ["ARRAY_AGG"] = call =>
-            call.Only is { } type ? Collect(new ArrayType(type), call._arguments, rows => rows.Select(row => row[0]).ToList()) : null,
+        ["ARRAY_AGG"] = call => call.CreateArrayAgg(),
         ["STRING_AGG"] = call => call.Joined(),
         ["JSON_AGG"] = call => call.JsonArray(PgTypes.Json),
         ["JSONB_AGG"] = call => call.JsonArray(PgTypes.Jsonb),
@@ -39,12 +38,12 @@ internal sealed class PgAggregates
         ["STDDEV"] = call => call.Spread(isSample: true, isRoot: true),
         ["STDDEV_SAMP"] = call => call.Spread(isSample: true, isRoot: true),
         ["STDDEV_POP"] = call => call.Spread(isSample: false, isRoot: true),
-        ["CORR"] = call => call.Pairs(sums => sums.Xx == 0 || sums.Yy == 0 ? null : sums.Xy / Math.Sqrt(sums.Xx * sums.Yy)),
+        ["CORR"] = call => call.Pairs(ComputeCorrelation),
         ["COVAR_POP"] = call => call.Pairs(sums => sums.Xy / sums.Count),
-        ["COVAR_SAMP"] = call => call.Pairs(sums => sums.Count < 2 ? null : sums.Xy / (sums.Count - 1)),
-        ["REGR_SLOPE"] = call => call.Pairs(sums => sums.Xx == 0 ? null : sums.Xy / sums.Xx),
-        ["REGR_INTERCEPT"] = call => call.Pairs(sums => sums.Xx == 0 ? null : (sums.Y - (sums.X * sums.Xy / sums.Xx)) / sums.Count),
-        ["REGR_R2"] = call => call.Pairs(sums => sums.Xx == 0 ? null : sums.Yy == 0 ? 1 : sums.Xy * sums.Xy / (sums.Xx * sums.Yy)),
+        ["COVAR_SAMP"] = call => call.Pairs(ComputeSampleCovariance),
+        ["REGR_SLOPE"] = call => call.Pairs(ComputeSlope),
+        ["REGR_INTERCEPT"] = call => call.Pairs(ComputeIntercept),
+        ["REGR_R2"] = call => call.Pairs(ComputeRSquared),
         ["PERCENTILE_CONT"] = call => call.Percentile(isContinuous: true),
         ["PERCENTILE_DISC"] = call => call.Percentile(isContinuous: false),
         ["MODE"] = call => call.Mode(),
@@ -73,11 +72,15 @@ internal sealed class PgAggregates
     /// <exception cref="SqlException">The function does not accept these arguments.</exception>
     public static Aggregation Of(Call call, PgCompiler compiler, PgContext context)
     {
-        if (call.IsWithinGroup != call.Name is "PERCENTILE_CONT" or "PERCENTILE_DISC" or "MODE")
+        var isOrderedSet = call.Name is "PERCENTILE_CONT" or "PERCENTILE_DISC" or "MODE";
+        if (call.IsWithinGroup && !isOrderedSet)
         {
-            throw call.IsWithinGroup
-                ? NoOrderedSet(call)
-                : SqlError.Of(SqlError.WrongObjectType, $"{call.Name.ToLowerInvariant()} works on sorted values; add WITHIN GROUP (ORDER BY …)");
+            throw NoOrderedSet(call);
+        }
+
+        if (isOrderedSet && !call.IsWithinGroup)
+        {
+            throw SqlError.Of(SqlError.WrongObjectType, $"{call.Name.ToLowerInvariant()} works on sorted values; add WITHIN GROUP (ORDER BY …)");
         }
 
         var bound = new PgAggregates(call, compiler, context);
@@ -87,20 +90,71 @@ internal sealed class PgAggregates
     public static SqlException NoOrderedSet(Call call) =>
         SqlError.Of(SqlError.WrongObjectType, $"{call.Name.ToLowerInvariant()} takes no WITHIN GROUP; an ORDER BY goes inside its parentheses");
 
+    /// <exception cref="SqlException">The sum does not fit.</exception>
+    public static long NarrowToBigint(Int128 sum)
+    {
+        if (sum < long.MinValue || sum > long.MaxValue)
+        {
+            throw SqlError.Of(SqlError.NumericValueOutOfRange, "bigint out of range");
+        }
+
+        return (long)sum;
+    }
+
     private static bool IsWhole(SqlType? type) => type is not null && PgTypes.IsInteger(type);
 
     private static bool IsFloat(SqlType? type) => type == SqlType.Double || type == PgTypes.Real;
 
     private static bool IsNumber(Compiled value) => value.IsUntyped || PgTypes.IsNumber(value.Type!);
 
-    private static object Numeric(Int128 whole) => Decimals.Of((BigInteger)whole, 0);
+    private static object Numeric(Int128 integer) => Decimals.Of((BigInteger)integer, 0);
+
+    private static double? ComputeCorrelation(Moments sums) =>
+        sums.Xx == 0 || sums.Yy == 0 ? null : sums.Xy / Math.Sqrt(sums.Xx * sums.Yy);
+
+    private static double? ComputeSampleCovariance(Moments sums) => sums.Count < 2 ? null : sums.Xy / (sums.Count - 1);
+
+    private static double? ComputeSlope(Moments sums) => sums.Xx == 0 ? null : sums.Xy / sums.Xx;
+
+    private static double? ComputeIntercept(Moments sums) =>
+        sums.Xx == 0 ? null : (sums.Y - (sums.X * sums.Xy / sums.Xx)) / sums.Count;
+
+    private static double? ComputeRSquared(Moments sums)
+    {
+        if (sums.Xx == 0)
+        {
+            return null;
+        }
+
+        return sums.Yy == 0 ? 1 : sums.Xy * sums.Xy / (sums.Xx * sums.Yy);
+    }
 
     private static Aggregation Collect(SqlType result, Compiled[] arguments, Func<IReadOnlyCollection<object?[]>, object?> finish)
     {
-        var guarded = CallGuard.Around(
-            new ArrayType(result), rows => finish((IReadOnlyCollection<object?[]>)rows), PgTypes.IsJson(result) ? Growth.Usual : Growth.Copy);
+        var growth = PgTypes.IsJson(result) ? Growth.Usual : Growth.Copy;
+        var guarded = CallGuard.Around(new ArrayType(result), rows => finish((IReadOnlyCollection<object?[]>)rows), growth);
         Func<IReadOnlyCollection<object?[]>, object?> unlessEmpty = rows => rows.Count == 0 ? null : guarded(rows);
         return new Aggregation(result, arguments, () => new ListAccumulator(isDistinct: false, unlessEmpty));
+    }
+
+    private Aggregation? CreateCount()
+    {
+        if (_call.Arguments.Count != 1)
+        {
+            return null;
+        }
+
+        return new Aggregation(SqlType.Bigint, _arguments, () => new CountAccumulator());
+    }
+
+    private Aggregation? CreateArrayAgg()
+    {
+        if (Only is not { } type)
+        {
+            return null;
+        }
+
+        return Collect(new ArrayType(type), _arguments, rows => rows.Select(row => row[0]).ToList());
     }
 
     private Aggregation? Fold(SqlType? result, Func<object, object, object> combine, Func<object, long, object?>? finish = null) =>
@@ -113,8 +167,7 @@ internal sealed class PgAggregates
     private Aggregation? Sum() => Only switch
     {
         var type when type == SqlType.Bigint => Whole(PgTypes.Numeric, (sum, _) => Numeric(sum)),
-        var type when IsWhole(type) => Whole(
-            SqlType.Bigint, (sum, _) => sum == (long)sum ? (long)sum : throw SqlError.Of(SqlError.NumericValueOutOfRange, "bigint out of range")),
+        var type when IsWhole(type) => Whole(SqlType.Bigint, (sum, _) => NarrowToBigint(sum)),
         DecimalType => Fold(PgTypes.Numeric, PgNumbers.Add),
         var type when type == SqlType.Double => Floats(SqlType.Double, isAverage: false),
         var type when type == PgTypes.Real => Floats(PgTypes.Real, isAverage: false),
@@ -133,31 +186,76 @@ internal sealed class PgAggregates
     };
 
     /// <param name="sign">1 for the largest value, -1 for the smallest.</param>
-    private Aggregation? Best(int sign) => Only is MapType or StructType || Only == SqlType.Boolean || Only == PgTypes.Json || Only == PgTypes.Jsonb
-        ? null
-        : Fold(Only == PgTypes.Varchar ? SqlType.String : Only, (left, right) => Math.Sign(PgOrder.Compare(left, right)) == sign ? left : right);
+    private Aggregation? Best(int sign)
+    {
+        var type = Only;
+        if (type is null or MapType or StructType || type == SqlType.Boolean || PgTypes.IsJson(type))
+        {
+            return null;
+        }
 
-    private Aggregation? Logic(Func<bool, bool, bool> combine) => Only == SqlType.Boolean || _arguments is [{ IsUntyped: true }]
-        ? Fold(SqlType.Boolean, (left, right) => combine((bool)left, (bool)right))! with { Arguments = [_arguments[0].As(SqlType.Boolean)] }
-        : null;
+        var resultType = type == PgTypes.Varchar ? SqlType.String : type;
+        return Fold(resultType, (left, right) => Math.Sign(PgOrder.Compare(left, right)) == sign ? left : right);
+    }
 
-    private Aggregation? Bits(Func<long, long, long> combine) => !IsWhole(Only) ? null
-        : Only == SqlType.Bigint ? Fold(Only, (left, right) => combine((long)left, (long)right))
-        : Fold(Only, (left, right) => (int)combine((int)left, (int)right));
+    private Aggregation? Logic(Func<bool, bool, bool> combine)
+    {
+        if (Only != SqlType.Boolean && _arguments is not [{ IsUntyped: true }])
+        {
+            return null;
+        }
+
+        var fold = Fold(SqlType.Boolean, (left, right) => combine((bool)left, (bool)right))!;
+        return fold with { Arguments = [_arguments[0].As(SqlType.Boolean)] };
+    }
+
+    private Aggregation? Bits(Func<long, long, long> combine)
+    {
+        if (!IsWhole(Only))
+        {
+            return null;
+        }
+
+        if (Only == SqlType.Bigint)
+        {
+            return Fold(Only, (left, right) => combine((long)left, (long)right));
+        }
+
+        return Fold(Only, (left, right) => (int)combine((int)left, (int)right));
+    }
+
+    private Aggregation? Joined()
+    {
+        if (_arguments.Length != 2 || !_arguments.All(argument => argument.IsUntyped || PgTypes.IsText(argument.Type!)))
+        {
+            return null;
+        }
+
+        return Collect(SqlType.String, CastArguments(SqlType.String), JoinTexts);
+    }
 
     /// <summary>Each text but the first is preceded by the delimiter of its own row.</summary>
-    private Aggregation? Joined() => _arguments.Length == 2 && _arguments.All(argument => argument.IsUntyped || PgTypes.IsText(argument.Type!))
-        ? Collect(SqlType.String, [.. _arguments.Select(argument => _compiler.Cast(argument, SqlType.String))], rows =>
+    private static string? JoinTexts(IReadOnlyCollection<object?[]> rows)
+    {
+        StringBuilder? text = null;
+        foreach (var row in rows.Where(row => row[0] is not null))
         {
-            var text = default(StringBuilder);
-            foreach (var row in rows.Where(row => row[0] is not null))
+            if (text is null)
             {
-                text = (text?.Append((string?)row[1]) ?? new StringBuilder()).Append((string?)row[0]);
+                text = new StringBuilder();
+            }
+            else
+            {
+                text.Append((string?)row[1]);
             }
 
-            return text?.ToString();
-        })
-        : null;
+            text.Append((string?)row[0]);
+        }
+
+        return text?.ToString();
+    }
+
+    private Compiled[] CastArguments(SqlType type) => [.. _arguments.Select(argument => _compiler.Cast(argument, type))];
 
     private Compiled JsonOf(Compiled value)
     {
@@ -169,62 +267,117 @@ internal sealed class PgAggregates
 
     private Aggregation? JsonArray(SqlType type)
     {
-        var separator = Only is ArrayType or StructType ? ", \n " : ", ";
-        return Only is null
-            ? null
-            : Collect(type, [JsonOf(_arguments[0])], rows => AsJson($"[{string.Join(separator, rows.Select(row => row[0] ?? "null"))}]", type));
-    }
-
-    private Aggregation? JsonObject(SqlType type) => _arguments.Length != 2 ? null : Collect(
-        type,
-        [JsonOf(_compiler.Cast(_arguments[0], SqlType.String)), JsonOf(_arguments[1])],
-        rows => rows.Any(row => row[0] is null)
-            ? throw SqlError.Of(SqlError.NullValueNotAllowed, "a key of the JSON object is null; filter such rows out")
-            : AsJson($"{{ {string.Join(", ", rows.Select(row => $"{row[0]} : {row[1] ?? "null"}"))} }}", type));
-
-    private Aggregation? Spread(bool isSample, bool isRoot)
-    {
-        if (_arguments is not [var only] || !IsNumber(only))
+        if (Only is null)
         {
             return null;
         }
 
-        if (!IsFloat(only.Type) && !only.IsUntyped)
+        var separator = Only is ArrayType or StructType ? ", \n " : ", ";
+        return Collect(type, [JsonOf(_arguments[0])], rows =>
+        {
+            var items = rows.Select(row => row[0] ?? "null");
+            return AsJson($"[{string.Join(separator, items)}]", type);
+        });
+    }
+
+    private Aggregation? JsonObject(SqlType type)
+    {
+        if (_arguments.Length != 2)
+        {
+            return null;
+        }
+
+        var key = JsonOf(_compiler.Cast(_arguments[0], SqlType.String));
+        var value = JsonOf(_arguments[1]);
+        return Collect(type, [key, value], rows =>
+        {
+            if (rows.Any(row => row[0] is null))
+            {
+                throw SqlError.Of(SqlError.NullValueNotAllowed, "a key of the JSON object is null; filter such rows out");
+            }
+
+            var members = rows.Select(row => $"{row[0]} : {row[1] ?? "null"}");
+            return AsJson($"{{ {string.Join(", ", members)} }}", type);
+        });
+    }
+
+    private Aggregation? Spread(bool isSample, bool isRoot)
+    {
+        if (_arguments is not [var argument] || !IsNumber(argument))
+        {
+            return null;
+        }
+
+        if (!IsFloat(argument.Type) && !argument.IsUntyped)
         {
             return new Aggregation(PgTypes.Numeric, _arguments, () => new ExactVariance(isSample, isRoot));
         }
 
-        Func<Moments, double?> finish = sums => sums.Count - (isSample ? 1 : 0) is > 0 and var count
-            ? isRoot ? Math.Sqrt(sums.Yy / count) : sums.Yy / count
-            : null;
-        return new Aggregation(SqlType.Double, [_compiler.Cast(only, SqlType.Double)], () => new Moments(finish));
+        Func<Moments, double?> finish = sums =>
+        {
+            var degreesOfFreedom = isSample ? sums.Count - 1 : sums.Count;
+            if (degreesOfFreedom <= 0)
+            {
+                return null;
+            }
+
+            var variance = sums.Yy / degreesOfFreedom;
+            return isRoot ? Math.Sqrt(variance) : variance;
+        };
+        return new Aggregation(SqlType.Double, [_compiler.Cast(argument, SqlType.Double)], () => new Moments(finish));
     }
 
-    private Aggregation? Pairs(Func<Moments, double?> finish) => _arguments.Length == 2 && Array.TrueForAll(_arguments, IsNumber)
-        ? new Aggregation(SqlType.Double, [.. _arguments.Select(argument => _compiler.Cast(argument, SqlType.Double))], () => new Moments(finish))
-        : null;
+    private Aggregation? Pairs(Func<Moments, double?> finish)
+    {
+        if (_arguments.Length != 2 || !Array.TrueForAll(_arguments, IsNumber))
+        {
+            return null;
+        }
+
+        return new Aggregation(SqlType.Double, CastArguments(SqlType.Double), () => new Moments(finish));
+    }
 
     /// <summary>A function with WITHIN GROUP. It gets the sorted values that are not null, if there is one.</summary>
     private Aggregation OfSorted(SqlType result, Compiled value, Func<List<object>, object?> finish)
     {
         RowSorter.Check(value.Type ?? SqlType.String, new PgDialect(_context));
         var order = new RowOrder([new SortColumn(0, _call.OrderBy[0].IsDescending, NullsFirst: false)], PgOrder.Compare);
-        return Collect(
-            result,
-            [value],
-            rows => rows.Where(row => row[0] is not null).Order(order).Select(row => row[0]!).ToList() is { Count: > 0 } sorted
-                ? finish(sorted)
-                : null);
+        return Collect(result, [value], rows =>
+        {
+            var sorted = rows.Where(row => row[0] is not null).Order(order).Select(row => row[0]!).ToList();
+            return sorted.Count > 0 ? finish(sorted) : null;
+        });
     }
 
-    private Aggregation? Mode() => _arguments.Length == 0 && _call.OrderBy is [var by] && _compiler.Compile(by.Value) is var value
-        ? OfSorted(value.Type ?? SqlType.String, value, sorted => sorted.CountBy(item => new SqlKey([item])).MaxBy(pair => pair.Value).Key.Values[0])
-        : null;
+    private Aggregation? Mode()
+    {
+        if (_arguments.Length != 0 || _call.OrderBy is not [var ordering])
+        {
+            return null;
+        }
+
+        var value = _compiler.Compile(ordering.Value);
+        return OfSorted(value.Type ?? SqlType.String, value, FindMostFrequent);
+    }
+
+    private static object? FindMostFrequent(List<object> values) =>
+        values.CountBy(item => new SqlKey([item])).MaxBy(pair => pair.Value).Key.Values[0];
 
     private Aggregation? Percentile(bool isContinuous)
     {
-        if (_arguments is not [var given] || _call.OrderBy is not [var by] || _compiler.Compile(by.Value) is not { Type: { } type } value
-            || (isContinuous && !IsNumber(value) && type != PgTypes.Interval))
+        if (_arguments is not [var fractionArgument] || _call.OrderBy is not [var ordering])
+        {
+            return null;
+        }
+
+        var value = _compiler.Compile(ordering.Value);
+        if (value.Type is null)
+        {
+            return null;
+        }
+
+        var interpolatesNumbers = isContinuous && value.Type != PgTypes.Interval;
+        if (interpolatesNumbers && !IsNumber(value))
         {
             return null;
         }
@@ -234,36 +387,55 @@ internal sealed class PgAggregates
             throw SqlError.Of(SqlError.FeatureNotSupported, "the fraction of a percentile must be the same for all groups");
         }
 
-        value = isContinuous && type != PgTypes.Interval ? _compiler.Cast(value, SqlType.Double) : value;
-        var fractions = _compiler.Cast(given, given.Type is ArrayType ? new ArrayType(SqlType.Double) : SqlType.Double);
-        return OfSorted(
-            given.Type is ArrayType ? new ArrayType(value.Type!) : value.Type!,
-            value,
-            sorted => fractions.Evaluate([]) switch
-            {
-                List<object?> several => several.ConvertAll(fraction => At(sorted, fraction)),
-                var fraction => At(sorted, fraction),
-            });
-
-        object? At(List<object> sorted, object? wanted)
+        if (interpolatesNumbers)
         {
-            if (wanted is not double fraction)
-            {
-                return null;
-            }
-
-            if (fraction is not (>= 0 and <= 1))
-            {
-                throw SqlError.Of(
-                    SqlError.NumericValueOutOfRange, FormattableString.Invariant($"a percentile is a fraction from 0 to 1, and not {fraction}"));
-            }
-
-            var place = isContinuous ? fraction * (sorted.Count - 1) : Math.Max(0, Math.Ceiling(fraction * sorted.Count) - 1);
-            var low = (int)place;
-            var share = place - Math.Floor(place);
-            return share == 0 ? sorted[low]
-                : sorted[low] is Interval span ? span + ((Interval)sorted[low + 1] - span).Times(share)
-                : (double)sorted[low] + (share * ((double)sorted[low + 1] - (double)sorted[low]));
+            value = _compiler.Cast(value, SqlType.Double);
         }
+
+        var isArray = fractionArgument.Type is ArrayType;
+        var fractionType = isArray ? new ArrayType(SqlType.Double) : SqlType.Double;
+        var resultType = isArray ? new ArrayType(value.Type!) : value.Type!;
+        var fractions = _compiler.Cast(fractionArgument, fractionType);
+        return OfSorted(resultType, value, sorted => fractions.Evaluate([]) switch
+        {
+            List<object?> list => list.ConvertAll(fraction => ComputePercentile(sorted, fraction, isContinuous)),
+            var fraction => ComputePercentile(sorted, fraction, isContinuous),
+        });
+    }
+
+    private static object? ComputePercentile(List<object> sorted, object? fractionOrNull, bool isContinuous)
+    {
+        if (fractionOrNull is not double fraction)
+        {
+            return null;
+        }
+
+        if (fraction is not (>= 0 and <= 1))
+        {
+            throw SqlError.Of(
+                SqlError.NumericValueOutOfRange, FormattableString.Invariant($"a percentile is a fraction from 0 to 1, and not {fraction}"));
+        }
+
+        if (!isContinuous)
+        {
+            return sorted[(int)Math.Max(0, Math.Ceiling(fraction * sorted.Count) - 1)];
+        }
+
+        // Interpolate linearly between the two neighbours of the position.
+        var position = fraction * (sorted.Count - 1);
+        var lower = sorted[(int)position];
+        var weight = position - Math.Floor(position);
+        if (weight == 0)
+        {
+            return lower;
+        }
+
+        var upper = sorted[(int)position + 1];
+        if (lower is Interval span)
+        {
+            return span + ((Interval)upper - span).Times(weight);
+        }
+
+        return (double)lower + (weight * ((double)upper - (double)lower));
     }
 }

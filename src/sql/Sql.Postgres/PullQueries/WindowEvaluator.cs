@@ -24,24 +24,29 @@ internal static class WindowEvaluator
         Results.RejectGroupCalls(calls.SelectMany(call => call.Parts), "window functions and their definitions", functions);
         var compiler = functions.CreateCompiler(rows.Scope);
         var width = rows.Scope.Columns.Count;
-        var computed = calls.ConvertAll(call => WindowFunctions.Of(call, rows.Scope, context, functions, run));
+        var windowFunctions = calls.ConvertAll(call => WindowFunctions.Of(call, rows.Scope, context, functions, run));
+
+        // Calls whose windows differ only in their frames share one sort.
         var orders = Enumerable.Range(0, calls.Count)
             .GroupBy(index => rows.Scope.TextOf(new Call("", []) { Over = calls[index].Over! with { Frame = null } }))
-            .Select(same => new Order(
-                calls[same.First()].Over!, compiler, functions.Dialect, [.. same.Select(index => (width + index, computed[index]))]))
+            .Select(callIndexes => new Order(
+                calls[callIndexes.First()].Over!, compiler, functions.Dialect, [.. callIndexes.Select(index => (width + index, windowFunctions[index]))]))
             .ToList();
-        return Relation.Of([.. rows.Scope.Columns, .. computed.Select((function, index) => new ScopeColumn(null, $"$W{index}", function.Type))],
-            ReadAsync) with
-        {
-            CountAsync = rows.CountAsync,
-        };
+        var resultColumns = windowFunctions.Select((function, index) => new ScopeColumn(null, $"$W{index}", function.Type));
+        return Relation.Of([.. rows.Scope.Columns, .. resultColumns], ReadAsync) with { CountAsync = rows.CountAsync };
 
         async IAsyncEnumerable<object?[]> ReadAsync()
         {
-            using var held = run.Hold();
-            var buffer = new object?[calls.Count];
-            var all = await Parts.ListAsync(rows.Map(read => read.Select(row => (object?[])[.. row, .. buffer])), held, run);
-            foreach (var row in orders.Aggregate(all, (sorted, order) => order.Compute(sorted, held, run)))
+            using var memory = run.Hold();
+            var emptyResults = new object?[calls.Count];
+            var widenedRows = rows.Map(read => read.Select(row => (object?[])[.. row, .. emptyResults]));
+            var allRows = await Parts.ListAsync(widenedRows, memory, run);
+            foreach (var order in orders)
+            {
+                allRows = order.Compute(allRows, memory, run);
+            }
+
+            foreach (var row in allRows)
             {
                 yield return row;
             }
@@ -58,9 +63,9 @@ internal static class WindowEvaluator
 
         public Order(Over over, IExpressionCompiler compiler, IDialect dialect, (int Column, WindowFunction Function)[] functions)
         {
-            List<Ordering> by = [.. over.PartitionBy.Select(value => new Ordering(value, IsDescending: false, NullsFirst: false)), .. over.OrderBy];
-            var sorts = by.Select((ordering, index) => new SortColumn(index, ordering.IsDescending, ordering.NullsFirst == true)).ToList();
-            _keys = [.. by.Select(ordering => compiler.Compile(ordering.Value))];
+            List<Ordering> orderings = [.. over.PartitionBy.Select(value => new Ordering(value, IsDescending: false, NullsFirst: false)), .. over.OrderBy];
+            var sorts = orderings.Select((ordering, index) => new SortColumn(index, ordering.IsDescending, ordering.NullsFirst == true)).ToList();
+            _keys = [.. orderings.Select(ordering => compiler.Compile(ordering.Value))];
             _functions = functions;
             _partitions = new RowOrder(sorts.Take(over.PartitionBy.Count), PgOrder.Compare);
             _all = new RowOrder(sorts, PgOrder.Compare);
@@ -69,46 +74,59 @@ internal static class WindowEvaluator
 
         /// <summary>Writes the results into the rows.</summary>
         /// <returns>The rows in this order.</returns>
-        public List<object?[]> Compute(List<object?[]> rows, Run.Holding held, Run run)
+        public List<object?[]> Compute(List<object?[]> rows, Run.Holding resultMemory, Run run)
         {
-            using var ofKeys = run.Hold();
+            using var keyMemory = run.Hold();
             var keys = rows.ConvertAll(row =>
             {
                 var key = Parts.ValuesOf(_keys, row);
-                ofKeys.Grow(Sizes.Of(key) + Sizes.Entry);
+                keyMemory.Grow(Sizes.Of(key) + Sizes.Entry);
                 return key;
             });
             var order = Enumerable.Range(0, rows.Count).OrderBy(index => keys[index], _all).ToArray();
             List<object?[]> sorted = [.. order.Select(index => rows[index])];
-            for (int start = 0, end; start < order.Length; start = end)
+            var start = 0;
+            while (start < order.Length)
             {
-                List<int> peers = [0];
-                for (end = start + 1; end < order.Length && _partitions.Compare(keys[order[start]], keys[order[end]]) == 0; end++)
+                List<int> groupStarts = [0];
+                var end = start + 1;
+                while (end < order.Length && _partitions.Compare(keys[order[start]], keys[order[end]]) == 0)
                 {
                     if (_all.Compare(keys[order[end - 1]], keys[order[end]]) != 0)
                     {
-                        peers.Add(end - start);
+                        groupStarts.Add(end - start);
                     }
+
+                    end++;
                 }
 
-                var partition = new WindowPartition(sorted[start..end], [.. peers, end - start]);
-                foreach (var (column, function) in _functions)
-                {
-                    using var ofState = run.Hold();
-                    using var ofArguments = run.Hold();
-                    var valueAt = function.Begin(partition, ofState, ofArguments);
-                    var last = default(object);
-                    for (var index = 0; index < partition.Count; index++)
-                    {
-                        run.Cancellation.ThrowIfCancellationRequested();
-                        var value = partition.Rows[index][column] = valueAt(index);
-                        held.Grow(ReferenceEquals(value, last) ? 0 : Sizes.Of(value));
-                        last = value;
-                    }
-                }
+                var partition = new WindowPartition(sorted[start..end], [.. groupStarts, end - start]);
+                EvaluatePartition(partition, resultMemory, run);
+                start = end;
             }
 
             return sorted;
+        }
+
+        private void EvaluatePartition(WindowPartition partition, Run.Holding resultMemory, Run run)
+        {
+            foreach (var (column, function) in _functions)
+            {
+                using var stateMemory = run.Hold();
+                using var argumentMemory = run.Hold();
+                var valueAt = function.Begin(partition, stateMemory, argumentMemory);
+                object? previous = null;
+                for (var index = 0; index < partition.Count; index++)
+                {
+                    run.Cancellation.ThrowIfCancellationRequested();
+                    var value = valueAt(index);
+                    partition.Rows[index][column] = value;
+
+                    // Rows with the same frame share one result object, which is counted once.
+                    resultMemory.Grow(ReferenceEquals(value, previous) ? 0 : Sizes.Of(value));
+                    previous = value;
+                }
+            }
         }
     }
 }

@@ -25,8 +25,8 @@ internal sealed class WindowFrame
             throw SqlError.Of(SqlError.WindowingError, "a GROUPS frame counts rows that sort alike; add ORDER BY to the window");
         }
 
-        _start = Bound(over, frame.Unit, frame.Start, 0, compiler);
-        _end = Bound(over, frame.Unit, frame.End, 1, compiler);
+        _start = Bound(over, frame.Unit, frame.Start, endShift: 0, compiler);
+        _end = Bound(over, frame.Unit, frame.End, endShift: 1, compiler);
     }
 
     /// <returns>The index of the first row, and that after the last. They are equal for an empty frame.</returns>
@@ -36,12 +36,17 @@ internal sealed class WindowFrame
         return (start, Math.Max(start, _end(partition, index)));
     }
 
-    /// <param name="past">1 for the end of a frame, which is exclusive; 0 for its start.</param>
-    private static Func<WindowPartition, int, int> Bound(Over over, FrameUnit unit, FrameBound bound, int past, PgCompiler compiler)
+    /// <param name="endShift">1 for the end of a frame, which is exclusive; 0 for its start.</param>
+    private static Func<WindowPartition, int, int> Bound(Over over, FrameUnit unit, FrameBound bound, int endShift, PgCompiler compiler)
     {
-        if (bound.Kind is BoundKind.UnboundedPreceding or BoundKind.UnboundedFollowing)
+        if (bound.Kind == BoundKind.UnboundedPreceding)
         {
-            return (partition, _) => bound.Kind == BoundKind.UnboundedPreceding ? 0 : partition.Count;
+            return (_, _) => 0;
+        }
+
+        if (bound.Kind == BoundKind.UnboundedFollowing)
+        {
+            return (partition, _) => partition.Count;
         }
 
         if (bound.Offset is not null && Names.ColumnsOf(bound.Offset).Count > 0)
@@ -53,55 +58,87 @@ internal sealed class WindowFrame
         var offset = compiler.Compile(bound.Offset ?? new Literal(0));
         if (unit == FrameUnit.Range && bound.Offset is not null)
         {
-            return ByValue(over, bound, offset, past, compiler);
+            return ByValue(over, bound, offset, endShift, compiler);
         }
 
         var count = compiler.Assign(offset, SqlType.Bigint);
         var sign = bound.Kind == BoundKind.Preceding ? -1 : 1;
-        Int128 Distance() => ((Int128)(long)Checked(count.Evaluate([])) * sign) + past;
-        return unit == FrameUnit.Rows
-            ? (partition, index) => (int)Int128.Clamp(index + Distance(), 0, partition.Count)
-            : (partition, index) => partition.StartOf(partition.GroupOf(index) + Distance());
+        Int128 GetDistance() => ((Int128)(long)Checked(count.Evaluate([])) * sign) + endShift;
+        if (unit == FrameUnit.Rows)
+        {
+            return (partition, index) => (int)Int128.Clamp(index + GetDistance(), 0, partition.Count);
+        }
+
+        return (partition, index) => partition.StartOf(partition.GroupOf(index) + GetDistance());
     }
 
     /// <summary>A bound of RANGE with an offset. The frame of a row whose value is null has its peers.</summary>
-    private static Func<WindowPartition, int, int> ByValue(Over over, FrameBound bound, Compiled offset, int past, PgCompiler compiler)
+    private static Func<WindowPartition, int, int> ByValue(Over over, FrameBound bound, Compiled offset, int endShift, PgCompiler compiler)
     {
-        if (over.OrderBy is not [var by])
+        if (over.OrderBy is not [var ordering])
         {
             throw SqlError.Of(SqlError.WindowingError, "a RANGE frame measures its offset along one column; order the window by exactly one");
         }
 
-        // Integers are converted to numeric, so that they cannot overflow.
-        var key = compiler.Compile(by.Value);
-        var isWhole = PgTypes.IsInteger(key.Type ?? SqlType.String);
-        var isTime = key.Type == SqlType.Date || key.Type == SqlType.Timestamp || key.Type == PgTypes.TimestampTz || key.Type == PgTypes.Interval;
-        if (!isWhole && !isTime && key.Type is not DecimalType && key.Type != SqlType.Double && key.Type != PgTypes.Real)
+        var key = compiler.Compile(ordering.Value);
+        if (PgTypes.IsInteger(key.Type ?? SqlType.String))
         {
-            throw SqlError.Of(
-                SqlError.FeatureNotSupported,
-                $"a RANGE frame cannot measure an offset in values of type {PgTypes.Display(key.Type ?? SqlType.String)}; use ROWS or GROUPS");
+            // Integers are converted to numeric, so that they cannot overflow.
+            key = compiler.Cast(key, PgTypes.Numeric);
         }
 
-        key = isWhole ? compiler.Cast(key, PgTypes.Numeric) : key;
-        offset = compiler.Assign(offset, isTime ? PgTypes.Interval : key.Type is DecimalType ? PgTypes.Numeric : SqlType.Double);
-        var sign = (bound.Kind == BoundKind.Preceding) != by.IsDescending ? "-" : "+";
-        var both = compiler.Unify([key, compiler.Operator(sign, key, offset)], "RANGE").Values;
-        var order = new RowOrder([new SortColumn(0, by.IsDescending, by.NullsFirst == true)], PgOrder.Compare);
+        offset = compiler.Assign(offset, GetOffsetType(key.Type ?? SqlType.String));
+        var isTowardSmallerKeys = (bound.Kind == BoundKind.Preceding) != ordering.IsDescending;
+        var sign = isTowardSmallerKeys ? "-" : "+";
+        var unified = compiler.Unify([key, compiler.Operator(sign, key, offset)], "RANGE").Values;
+        var rowKey = unified[0];
+        var shiftedKey = unified[1];
+        var order = new RowOrder([new SortColumn(0, ordering.IsDescending, ordering.NullsFirst == true)], PgOrder.Compare);
         return (partition, index) =>
         {
             Checked(offset.Evaluate([]));
-            object?[] limit = [both[1].Evaluate(partition.Rows[index])];
+            object?[] limit = [shiftedKey.Evaluate(partition.Rows[index])];
+
+            // Binary search: the frame starts at the first row that reaches the limit, and ends at the first beyond it.
             var low = 0;
             var high = partition.Count;
             while (low < high)
             {
                 var middle = low + ((high - low) / 2);
-                (low, high) = order.Compare([both[0].Evaluate(partition.Rows[middle])], limit) < past ? (middle + 1, high) : (low, middle);
+                if (order.Compare([rowKey.Evaluate(partition.Rows[middle])], limit) < endShift)
+                {
+                    low = middle + 1;
+                }
+                else
+                {
+                    high = middle;
+                }
             }
 
             return low;
         };
+    }
+
+    private static SqlType GetOffsetType(SqlType keyType)
+    {
+        if (keyType == SqlType.Date || PgTypes.IsTimestamp(keyType) || keyType == PgTypes.Interval)
+        {
+            return PgTypes.Interval;
+        }
+
+        if (keyType is DecimalType)
+        {
+            return PgTypes.Numeric;
+        }
+
+        if (keyType == SqlType.Double || keyType == PgTypes.Real)
+        {
+            return SqlType.Double;
+        }
+
+        throw SqlError.Of(
+            SqlError.FeatureNotSupported,
+            $"a RANGE frame cannot measure an offset in values of type {PgTypes.Display(keyType)}; use ROWS or GROUPS");
     }
 
     private static object Checked(object? offset) => offset switch

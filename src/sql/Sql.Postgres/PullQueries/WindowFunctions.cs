@@ -25,10 +25,10 @@ internal static class WindowFunctions
             throw SqlError.Of(SqlError.FeatureNotSupported, "DISTINCT, ORDER BY and WITHIN GROUP are not implemented for window functions");
         }
 
-        var plain = call with { Over = null };
-        if (functions.IsAggregate(plain))
+        var callWithoutWindow = call with { Over = null };
+        if (functions.IsAggregate(callWithoutWindow))
         {
-            return OfFrames(Aggregation.Of(plain, scope, functions, run), frame, run);
+            return OfFrames(Aggregation.Of(callWithoutWindow, scope, functions, run), frame, run);
         }
 
         if (call.Filter is not null)
@@ -37,7 +37,7 @@ internal static class WindowFunctions
         }
 
         var arguments = call.Arguments.Where(argument => argument is not Star).Select(compiler.Compile).ToList();
-        Compiled Number(int index) => compiler.Assign(arguments[index], SqlType.Integer);
+        Compiled GetIntegerArgument(int index) => compiler.Assign(arguments[index], SqlType.Integer);
         return (call.Name, arguments.Count) switch
         {
             ("ROW_NUMBER", 0) => Each(SqlType.Bigint, (_, index) => index + 1L),
@@ -45,15 +45,11 @@ internal static class WindowFunctions
             ("DENSE_RANK", 0) => Each(SqlType.Bigint, (rows, index) => rows.GroupOf(index) + 1L),
             ("PERCENT_RANK", 0) => Each(SqlType.Double, (rows, index) => rows.StartOf(rows.GroupOf(index)) / Math.Max(rows.Count - 1.0, 1)),
             ("CUME_DIST", 0) => Each(SqlType.Double, (rows, index) => rows.StartOf(rows.GroupOf(index) + 1) / (double)rows.Count),
-            ("NTILE", 1) => Tiles(Number(0)),
-            ("LAG" or "LEAD", >= 1 and <= 3) => Neighbour(
-                compiler.Unify([arguments[0], arguments.Count > 2 ? arguments[2] : compiler.Compile(new Literal(null))], call.Name),
-                arguments.Count > 1 ? Number(1) : new Compiled(SqlType.Integer, _ => 1),
-                call.Name == "LAG" ? -1 : 1),
+            ("NTILE", 1) => Tiles(GetIntegerArgument(0)),
+            ("LAG" or "LEAD", >= 1 and <= 3) => CreateLagOrLead(call.Name, arguments, compiler),
             ("FIRST_VALUE", 1) => InFrame(arguments[0], frame, (start, _, _) => start),
             ("LAST_VALUE", 1) => InFrame(arguments[0], frame, (_, end, _) => end - 1),
-            ("NTH_VALUE", 2) when Number(1) is var nth =>
-                InFrame(arguments[0], frame, (start, _, row) => start + Positive(nth, row, "nth_value", "22016") - 1L),
+            ("NTH_VALUE", 2) => CreateNthValue(arguments[0], GetIntegerArgument(1), frame),
             _ when PgFunctions.All.Has(call.Name) => throw SqlError.Of(
                 SqlError.WrongObjectType, $"{call.Name.ToLowerInvariant()} works on a single row, so it takes no OVER"),
             _ => throw PgCompiler.NoFunction(call.Name, arguments),
@@ -77,24 +73,61 @@ internal static class WindowFunctions
             return null;
         }
 
-        var (size, larger) = Math.DivRem(rows.Count, tiles);
-        return 1 + (index < larger * (size + 1) ? index / (size + 1) : (index - larger) / size);
+        var (size, largerTiles) = Math.DivRem(rows.Count, tiles);
+        var rowsInLargerTiles = largerTiles * (size + 1);
+        var tileIndex = index < rowsInLargerTiles ? index / (size + 1) : (index - largerTiles) / size;
+        return tileIndex + 1;
     });
 
-    /// <param name="both">The value, and the default for rows outside the partition.</param>
-    private static WindowFunction Neighbour((SqlType Type, Compiled[] Values) both, Compiled distance, int sign) => Each(both.Type, (rows, index) =>
-        index + ((long?)(int?)distance.Evaluate(rows.Rows[index]) * sign) is not { } other ? null
-        : other >= 0 && other < rows.Count ? both.Values[0].Evaluate(rows.Rows[(int)other])
-        : both.Values[1].Evaluate(rows.Rows[index]));
+    /// <param name="arguments">The value, then optionally the distance and a default for rows outside the partition.</param>
+    private static WindowFunction CreateLagOrLead(string name, List<Compiled> arguments, PgCompiler compiler)
+    {
+        var defaultArgument = arguments.Count > 2 ? arguments[2] : compiler.Compile(new Literal(null));
+        var (type, unified) = compiler.Unify([arguments[0], defaultArgument], name);
+        var value = unified[0];
+        var defaultValue = unified[1];
+        var distance = new Compiled(SqlType.Integer, _ => 1);
+        if (arguments.Count > 1)
+        {
+            distance = compiler.Assign(arguments[1], SqlType.Integer);
+        }
+
+        var direction = name == "LAG" ? -1 : 1;
+        return Each(type, (rows, index) =>
+        {
+            if ((int?)distance.Evaluate(rows.Rows[index]) is not { } steps)
+            {
+                return null;
+            }
+
+            var target = index + ((long)steps * direction);
+            if (target < 0 || target >= rows.Count)
+            {
+                return defaultValue.Evaluate(rows.Rows[index]);
+            }
+
+            return value.Evaluate(rows.Rows[(int)target]);
+        });
+    }
+
+    private static WindowFunction CreateNthValue(Compiled value, Compiled nth, WindowFrame frame) =>
+        InFrame(value, frame, (start, _, row) =>
+        {
+            var number = Positive(nth, row, "nth_value", "22016");
+            return number is null ? null : start + number.Value - 1L;
+        });
 
     /// <param name="choose">Gets the frame's start and end and the current row, and returns an index.</param>
     private static WindowFunction InFrame(Compiled value, WindowFrame frame, Func<int, int, object?[], long?> choose) =>
         Each(value.Type ?? SqlType.String, (rows, index) =>
         {
             var (start, end) = frame.Of(rows, index);
-            return choose(start, end, rows.Rows[index]) is { } chosen && chosen >= start && chosen < end
-                ? value.Evaluate(rows.Rows[(int)chosen])
-                : null;
+            if (choose(start, end, rows.Rows[index]) is not { } chosen || chosen < start || chosen >= end)
+            {
+                return null;
+            }
+
+            return value.Evaluate(rows.Rows[(int)chosen]);
         });
 
     private static WindowFunction OfFrames(Aggregation function, WindowFrame frame, Run run) => new(function.Result, (rows, states, arguments) =>

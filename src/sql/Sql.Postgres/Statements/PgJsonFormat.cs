@@ -25,9 +25,18 @@ internal sealed class PgJsonFormat(IReadOnlyList<Column> columns, bool isKey) : 
 
     public override void Write(object?[] value, IBufferWriter<byte> destination)
     {
-        var writer = _writer ??= new Utf8JsonWriter(destination, Options);
+        _writer ??= new Utf8JsonWriter(destination, Options);
+        var writer = _writer;
         writer.Reset(destination);
-        Write(writer, IsBare ? value[0] : value, IsBare ? Columns[0].Type : _row);
+        if (IsBare)
+        {
+            Write(writer, value[0], Columns[0].Type);
+        }
+        else
+        {
+            Write(writer, value, _row);
+        }
+
         writer.Flush();
     }
 
@@ -51,13 +60,13 @@ internal sealed class PgJsonFormat(IReadOnlyList<Column> columns, bool isKey) : 
         {
             case JsonTokenType.Null:
                 return null;
-            case JsonTokenType.StartObject when type is StructType of:
-                return ReadFields(ref reader, of);
-            case JsonTokenType.StartArray when PgTypes.ItemOf(type) is { } item:
+            case JsonTokenType.StartObject when type is StructType structType:
+                return ReadFields(ref reader, structType);
+            case JsonTokenType.StartArray when PgTypes.ItemOf(type) is { } itemType:
                 var items = new List<object?>();
                 while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
                 {
-                    items.Add(Read(ref reader, item));
+                    items.Add(Read(ref reader, itemType));
                 }
 
                 return items;
@@ -78,13 +87,27 @@ internal sealed class PgJsonFormat(IReadOnlyList<Column> columns, bool isKey) : 
         for (var i = 0; i < fields.Length; i++)
         {
             var (name, fieldType) = type.Fields[i];
-            fields[i] = reader.Read() && reader.TokenType == JsonTokenType.PropertyName && reader.ValueTextEquals(name) && reader.Read()
-                ? Read(ref reader, fieldType)
-                : throw new FormatException($"The record is no row of the view: it lacks {name}.");
+            if (!TryMoveToValue(ref reader, name))
+            {
+                throw new FormatException($"The record is no row of the view: it lacks {name}.");
+            }
+
+            fields[i] = Read(ref reader, fieldType);
         }
 
         reader.Read();
         return fields;
+    }
+
+    /// <returns>False unless the next property has this name.</returns>
+    private static bool TryMoveToValue(ref Utf8JsonReader reader, string name)
+    {
+        if (!reader.Read() || reader.TokenType != JsonTokenType.PropertyName || !reader.ValueTextEquals(name))
+        {
+            return false;
+        }
+
+        return reader.Read();
     }
 
     private void Write(Utf8JsonWriter writer, object? value, SqlType type)
@@ -100,21 +123,21 @@ internal sealed class PgJsonFormat(IReadOnlyList<Column> columns, bool isKey) : 
             case decimal or WideDecimal when type == PgTypes.Numeric:
                 writer.WriteRawValue(Decimals.TextOf(value, 0), skipInputValidation: true);
                 break;
-            case object?[] fields when type is StructType of:
+            case object?[] fields when type is StructType structType:
                 writer.WriteStartObject();
-                for (var i = 0; i < of.Fields.Count; i++)
+                for (var i = 0; i < structType.Fields.Count; i++)
                 {
-                    writer.WritePropertyName(of.Fields[i].Name);
-                    Write(writer, fields[i], of.Fields[i].Type);
+                    writer.WritePropertyName(structType.Fields[i].Name);
+                    Write(writer, fields[i], structType.Fields[i].Type);
                 }
 
                 writer.WriteEndObject();
                 break;
-            case IList items when PgTypes.ItemOf(type) is { } item:
+            case IList items when PgTypes.ItemOf(type) is { } itemType:
                 writer.WriteStartArray();
-                foreach (var each in items)
+                foreach (var element in items)
                 {
-                    Write(writer, each, item);
+                    Write(writer, element, itemType);
                 }
 
                 writer.WriteEndArray();

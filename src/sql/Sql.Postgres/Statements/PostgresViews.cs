@@ -26,13 +26,21 @@ internal sealed class PostgresViews : IPostgresViews
 
     public Statement ReadStatement(string text) => ViewStatementParser.Read(text);
 
-    public QueryExpression Parse(string query) => PgParser.ParseSelect(query) switch
+    public QueryExpression Parse(string query)
     {
-        { Expression: null } => throw SqlError.Of(SqlError.SyntaxError, "EMIT stands only at the end of the whole query"),
-        var select when select.Relations.Any(relation => relation.Schema == PgSchemas.Topics) =>
-            throw ViewSession.Missing("the guessed columns of a topic; declare them with CREATE STREAM"),
-        var select => select.Expression!,
-    };
+        var select = PgParser.ParseSelect(query);
+        if (select.Expression is null)
+        {
+            throw SqlError.Of(SqlError.SyntaxError, "EMIT stands only at the end of the whole query");
+        }
+
+        if (select.Relations.Any(relation => relation.Schema == PgSchemas.Topics))
+        {
+            throw ViewSession.Missing("the guessed columns of a topic; declare them with CREATE STREAM");
+        }
+
+        return select.Expression;
+    }
 
     public IDialect CreateDialect(ViewQuery query, Catalog catalog)
     {
@@ -45,11 +53,12 @@ internal sealed class PostgresViews : IPostgresViews
     public object? RecordValueOf(object? value, SqlType type) => (value, type) switch
     {
         (null, _) => null,
-        (PreciseTime time, _) => type == SqlType.Time ? (object)(int)(time.Micros / 1000) : time.Micros / 1000,
+        (PreciseTime time, _) when type == SqlType.Time => (int)(time.Micros / 1000),
+        (PreciseTime time, _) => time.Micros / 1000,
         (Interval, _) => value.ToString(),
         _ when type == PgTypes.Numeric => Decimals.ToDouble(value),
-        (object?[] fields, StructType of) => fields.Select((field, index) => RecordValueOf(field, of.Fields[index].Type)).ToArray(),
-        (IList items, _) when PgTypes.ItemOf(type) is { } item => items.Cast<object?>().Select(each => RecordValueOf(each, item)).ToList(),
+        (object?[] fields, StructType structType) => fields.Select((field, index) => RecordValueOf(field, structType.Fields[index].Type)).ToArray(),
+        (IList items, _) when PgTypes.ItemOf(type) is { } itemType => items.Cast<object?>().Select(element => RecordValueOf(element, itemType)).ToList(),
         _ => value,
     };
 
@@ -58,7 +67,7 @@ internal sealed class PostgresViews : IPostgresViews
         ArrayType array => IsPlain(array.Item),
         // Only records have maps.
         MapType => true,
-        StructType of => of.Fields.All(field => IsPlain(field.Type)),
+        StructType structType => structType.Fields.All(field => IsPlain(field.Type)),
         _ => type != SqlType.Time && type != SqlType.Timestamp && RecordTypeOf(type) == type,
     };
 
@@ -67,7 +76,7 @@ internal sealed class PostgresViews : IPostgresViews
     public static SqlType RecordTypeOf(SqlType type) => type switch
     {
         _ when PgTypes.ItemOf(type) is { } item => new ArrayType(RecordTypeOf(item)),
-        StructType of => new StructType([.. of.Fields.Select(field => (field.Name, RecordTypeOf(field.Type)))]),
+        StructType structType => new StructType([.. structType.Fields.Select(field => (field.Name, RecordTypeOf(field.Type)))]),
         _ when type == PgTypes.Numeric || type == PgTypes.Real => SqlType.Double,
         _ when type == PgTypes.Smallint => SqlType.Integer,
         _ when type == PgTypes.TimestampTz => SqlType.Timestamp,

@@ -7,7 +7,7 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Postgres;
 
-/// <summary>What a query that outlives its connection knows of it: the time zone and the search path.</summary>
+/// <summary>The session of a view's query. It outlives its connection, and keeps only the time zone and the search path.</summary>
 internal sealed class ViewSession(ViewQuery query) : IPgSession
 {
     private const string TimeZone = "TimeZone";
@@ -28,9 +28,15 @@ internal sealed class ViewSession(ViewQuery query) : IPgSession
     public static SqlException Missing(string what) =>
         SqlError.Of(SqlError.FeatureNotSupported, $"a query that is kept current cannot depend on {what}");
 
-    public string? Setting(string name) => name.Equals(TimeZone, StringComparison.OrdinalIgnoreCase) ? query.TimeZone
-        : name.Equals(SearchPath, StringComparison.OrdinalIgnoreCase) ? query.SearchPath
-        : null;
+    public string? Setting(string name)
+    {
+        if (name.Equals(TimeZone, StringComparison.OrdinalIgnoreCase))
+        {
+            return query.TimeZone;
+        }
+
+        return name.Equals(SearchPath, StringComparison.OrdinalIgnoreCase) ? query.SearchPath : null;
+    }
 
     public void Set(string name, string value, bool isLocal) => throw Missing("the settings of a session");
 }

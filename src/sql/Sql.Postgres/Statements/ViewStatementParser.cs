@@ -42,7 +42,12 @@ internal sealed class ViewStatementParser : PgParser
 
         var verb = Take().Text;
         Expect("MATERIALIZED", "VIEW");
-        return verb == "CREATE" ? Create() : verb == "DROP" ? Drop() : Refresh();
+        return verb switch
+        {
+            "CREATE" => Create(),
+            "DROP" => Drop(),
+            _ => Refresh(),
+        };
     }
 
     private CreateView Create()
@@ -56,9 +61,10 @@ internal sealed class ViewStatementParser : PgParser
             throw Missing(Current.Text);
         }
 
-        if (options.CountBy(option => option.Key).FirstOrDefault(same => same.Value > 1).Key is { } twice)
+        var duplicate = options.CountBy(option => option.Key).FirstOrDefault(count => count.Value > 1).Key;
+        if (duplicate is not null)
         {
-            throw Rejected(SqlError.InvalidParameterValue, $"the option {twice} is given twice");
+            throw Rejected(SqlError.InvalidParameterValue, $"the option {duplicate} is given twice");
         }
 
         Expect("AS");
@@ -78,9 +84,17 @@ internal sealed class ViewStatementParser : PgParser
         var ifExists = TryTake("IF", "EXISTS");
         var name = ViewName();
         TryTake("RESTRICT");
-        return Current.Is(",") ? throw Unsupported("one statement drops one materialized view")
-            : Current.Is("CASCADE") ? throw Unsupported("CASCADE is not supported; first drop what reads the view")
-            : new DropSource(name, IsTable: true, ifExists, DeletesTopic: true) { IsView = true };
+        if (Current.Is(","))
+        {
+            throw Unsupported("one statement drops one materialized view");
+        }
+
+        if (Current.Is("CASCADE"))
+        {
+            throw Unsupported("CASCADE is not supported; first drop what reads the view");
+        }
+
+        return new DropSource(name, IsTable: true, ifExists, DeletesTopic: true) { IsView = true };
     }
 
     private RefreshView Refresh()
@@ -99,11 +113,16 @@ internal sealed class ViewStatementParser : PgParser
         }
     }
 
-    private string ViewName() => List(Label, ".") switch
+    private string ViewName()
     {
-        ([_] or [PgSchemas.Public, _] or [_, PgSchemas.Public, _]) and [.., var name] => PostgresViews.StoredName(name),
-        _ => throw Rejected(SqlError.InvalidSchemaName, $"materialized views are in the schema {PgSchemas.Public}"),
-    };
+        var parts = List(Label, ".");
+        if (parts is not ([_] or [PgSchemas.Public, _] or [_, PgSchemas.Public, _]))
+        {
+            throw Rejected(SqlError.InvalidSchemaName, $"materialized views are in the schema {PgSchemas.Public}");
+        }
+
+        return PostgresViews.StoredName(parts[^1]);
+    }
 
     private KeyValuePair<string, object?> Option()
     {
@@ -112,13 +131,26 @@ internal sealed class ViewStatementParser : PgParser
         TryTake("INTERVAL");
         var sign = TryTake("-") ? "-" : "";
         var value = sign + (Current.Kind is TokenKind.Text or TokenKind.Integer ? Take().Text : Label());
-        return new(name, name.Equals(ViewProperties.GracePeriod, StringComparison.OrdinalIgnoreCase) ? DurationOf(value) : value);
+        if (name.Equals(ViewProperties.GracePeriod, StringComparison.OrdinalIgnoreCase))
+        {
+            value = DurationOf(value);
+        }
+
+        return new(name, value);
     }
 
     /// <summary>An interval as ksqlDB's dialect writes durations.</summary>
-    private string DurationOf(string text) => Interval.Parse(text) is { Months: 0 } interval && interval.Span >= 0
-        ? string.Create(CultureInfo.InvariantCulture, $"{interval.Span / PgTimes.Day} DAYS {interval.Span % PgTimes.Day / 1000} MILLISECONDS")
-        : throw Rejected(SqlError.InvalidParameterValue, "grace_period must not be negative, and takes no months or years");
+    private string DurationOf(string text)
+    {
+        var interval = Interval.Parse(text);
+        if (interval.Months != 0 || interval.Span < 0)
+        {
+            throw Rejected(SqlError.InvalidParameterValue, "grace_period must not be negative, and takes no months or years");
+        }
+
+        var (days, micros) = Int128.DivRem(interval.Span, PgTimes.Day);
+        return string.Create(CultureInfo.InvariantCulture, $"{days} DAYS {micros / 1000} MILLISECONDS");
+    }
 
     private List<T> Enclosed<T>(Func<T> read)
     {

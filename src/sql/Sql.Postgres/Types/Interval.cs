@@ -26,6 +26,7 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
         (["millennium", "millennia", "millenniums", "mil", "mils"], new(12_000, 0, 0)),
     ];
 
+    /// <summary>The total length in microseconds.</summary>
     public Int128 Span => ((((Int128)Months * 30) + Days) * PgTimes.Day) + Micros;
 
     public static Interval operator +(Interval left, Interval right) =>
@@ -49,44 +50,43 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
         var rest = text.Trim().TrimStart('@').ToLowerInvariant();
         var isAgo = rest.EndsWith(" ago", StringComparison.Ordinal);
         var isIso = rest.StartsWith('p');
-        var isTime = false;
-        rest = rest[(isIso ? 1 : 0)..(isAgo ? ^4 : ^0)];
+        var isInTimePart = false;
+        if (isIso)
+        {
+            rest = rest[1..];
+        }
+
+        if (isAgo)
+        {
+            rest = rest[..^" ago".Length];
+        }
+
         var sum = new Interval(0, 0, 0);
         var at = 0;
         do
         {
             var part = Part().Match(rest, at);
-            isTime |= part.Groups["t"].Success;
-            if (!part.Success || (isTime && !isIso))
+            isInTimePart |= part.Groups["t"].Success;
+            if (!part.Success || (isInTimePart && !isIso))
             {
                 throw Invalid(text);
             }
 
             at += part.Length;
-            var number = Number("number");
-            var sign = part.Groups["sign"].Value == "-" ? -1 : 1;
-            var unit = part.Groups["unit"].Value;
             if (part.Groups["second"].Success)
             {
-                // With two parts, a fraction marks minutes and seconds.
-                var (hours, minutes, seconds) = part.Groups["third"].Success ? (number, Number("second"), Number("third"))
-                    : part.Groups["second"].Value.Contains('.', StringComparison.Ordinal) ? (0, number, Number("second"))
-                    : (number, Number("second"), 0);
-                sum += minutes < 60 && seconds <= 60
-                    ? Of(0, 0, sign * ((((hours * 60) + minutes) * 60) + seconds) * PgTimes.Second)
-                    : throw Invalid(text);
+                sum += ParseClockTime(part, text);
             }
             else if (part.Groups["months"].Success)
             {
-                sum += Number("months") < 12 ? Of(sign * ((number * 12) + Number("months")), 0, 0) : throw Invalid(text);
+                sum += ParseYearsAndMonths(part, text);
             }
             else
             {
+                var unit = part.Groups["unit"].Value;
                 if (unit.Length == 0)
                 {
-                    // A number without a unit counts days before a time of day, and seconds at the end.
-                    var isBeforeTime = Part().Match(rest, at).Groups["second"].Success;
-                    unit = at == rest.Length ? "s" : isBeforeTime ? "d" : "";
+                    unit = InferUnit(rest, at);
                 }
                 else if (isIso && unit.EndsWith('t'))
                 {
@@ -95,11 +95,14 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
                     at--;
                 }
 
-                unit = isIso && !isTime && unit == "m" ? "mon" : unit;
-                sum += Times(Array.Find(Units, entry => entry.Names.Contains(unit)).Size ?? throw Invalid(text), sign * number);
-            }
+                if (isIso && !isInTimePart && unit == "m")
+                {
+                    unit = "mon";
+                }
 
-            decimal Number(string group) => decimal.Parse(part.Groups[group].ValueSpan, CultureInfo.InvariantCulture);
+                var unitSize = Array.Find(Units, entry => entry.Names.Contains(unit)).Size ?? throw Invalid(text);
+                sum += MultiplyUnit(unitSize, GetSign(part) * GetNumber(part, "number"));
+            }
         }
         while (at < rest.Length);
         return isAgo ? -sum : sum;
@@ -132,29 +135,105 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
         {
             if (count != 0)
             {
-                text.Append(CultureInfo.InvariantCulture, $" {(isAfterNegative && count > 0 ? "+" : "")}{count} {unit}{(count == 1 ? "" : "s")}");
+                var plus = isAfterNegative && count > 0 ? "+" : "";
+                var plural = count == 1 ? "" : "s";
+                text.Append(CultureInfo.InvariantCulture, $" {plus}{count} {unit}{plural}");
                 isAfterNegative = count < 0;
             }
         }
 
         if (Micros != 0 || text.Length == 0)
         {
-            text.Append(Micros < 0 ? " -" : isAfterNegative ? " +" : " ").Append(PgTimeTexts.OfTime(Math.Abs(Math.Max(Micros, -long.MaxValue))));
+            text.Append(' ');
+            if (Micros < 0)
+            {
+                text.Append('-');
+            }
+            else if (isAfterNegative)
+            {
+                text.Append('+');
+            }
+
+            // long.MinValue has no absolute value.
+            text.Append(PgTimeTexts.OfTime(Math.Abs(Math.Max(Micros, -long.MaxValue))));
         }
 
         return text.ToString(1, text.Length - 1);
     }
 
+    private static int GetSign(Match part) => part.Groups["sign"].Value == "-" ? -1 : 1;
+
+    private static decimal GetNumber(Match part, string group) =>
+        decimal.Parse(part.Groups[group].ValueSpan, CultureInfo.InvariantCulture);
+
+    /// <summary>Reads <c>h:m:s</c> or <c>h:m</c>. Two numbers with a fraction, <c>m:s.f</c>, are minutes and seconds.</summary>
+    private static Interval ParseClockTime(Match part, string text)
+    {
+        var hours = GetNumber(part, "number");
+        var minutes = GetNumber(part, "second");
+        var seconds = 0m;
+        if (part.Groups["third"].Success)
+        {
+            seconds = GetNumber(part, "third");
+        }
+        else if (part.Groups["second"].Value.Contains('.', StringComparison.Ordinal))
+        {
+            seconds = minutes;
+            minutes = hours;
+            hours = 0;
+        }
+
+        if (minutes >= 60 || seconds > 60)
+        {
+            throw Invalid(text);
+        }
+
+        var totalSeconds = (((hours * 60) + minutes) * 60) + seconds;
+        return Of(0, 0, GetSign(part) * totalSeconds * PgTimes.Second);
+    }
+
+    private static Interval ParseYearsAndMonths(Match part, string text)
+    {
+        var years = GetNumber(part, "number");
+        var months = GetNumber(part, "months");
+        if (months >= 12)
+        {
+            throw Invalid(text);
+        }
+
+        return Of(GetSign(part) * ((years * 12) + months), 0, 0);
+    }
+
+    /// <summary>A number without a unit counts days before a time of day, and seconds at the end.</summary>
+    /// <returns>Empty anywhere else.</returns>
+    private static string InferUnit(string text, int nextPartStart)
+    {
+        if (nextPartStart == text.Length)
+        {
+            return "s";
+        }
+
+        var isBeforeTime = Part().Match(text, nextPartStart).Groups["second"].Success;
+        return isBeforeTime ? "d" : "";
+    }
+
     private static SqlException Invalid(string text) =>
         SqlError.Of(SqlError.InvalidDatetimeFormat, $"invalid input syntax for type interval: \"{text}\"");
 
-    private static Interval Of(decimal months, decimal days, decimal micros) =>
-        months is >= int.MinValue and <= int.MaxValue && days is >= int.MinValue and <= int.MaxValue && Math.Abs(micros) <= long.MaxValue
-            ? new Interval((int)months, (int)days, (long)Math.Round(micros))
-            : throw PgTimes.OutOfRange("interval");
+    private static Interval Of(decimal months, decimal days, decimal micros)
+    {
+        if (months is < int.MinValue or > int.MaxValue
+            || days is < int.MinValue or > int.MaxValue
+            || Math.Abs(micros) > long.MaxValue)
+        {
+            throw PgTimes.OutOfRange("interval");
+        }
 
-    /// <summary>A fraction of a year is rounded to months. One of a month goes into days, and one of a day into the time.</summary>
-    private static Interval Times(Interval unit, decimal count)
+        return new Interval((int)months, (int)days, (long)Math.Round(micros));
+    }
+
+    /// <summary>Fractional years are rounded to months. Fractional months carry into days, and fractional days into the time.</summary>
+    private static Interval MultiplyUnit(Interval unit, decimal count)
     {
         var months = unit.Months > 1 ? Math.Round(unit.Months * count) : unit.Months * count;
         var days = (unit.Days * count) + (months % 1 * 30);
@@ -166,15 +245,17 @@ internal sealed partial record Interval(int Months, int Days, long Micros) : ICo
         var months = scale(Months);
         var days = scale(Days);
         var micros = scale(Micros);
-        if (!(Math.Abs(months) < 1e10 && Math.Abs(days) < 1e10 && Math.Abs(micros) < 9.2e18))
+        var isInRange = Math.Abs(months) < 1e10 && Math.Abs(days) < 1e10 && Math.Abs(micros) < 9.2e18;
+        if (!isInRange)
         {
             throw PgTimes.OutOfRange("interval");
         }
 
-        var daysOfMonths = Math.Round(months % 1 * 30, 6);
-        var seconds = Math.Round(((days % 1) + (daysOfMonths % 1)) * 86_400, 6);
-        return Of(
-            (long)months, (long)days + (long)daysOfMonths + (long)(seconds / 86_400), (long)Math.Round(micros + (seconds % 86_400 * PgTimes.Second)));
+        var carriedDays = Math.Round(months % 1 * 30, 6);
+        var carriedSeconds = Math.Round(((days % 1) + (carriedDays % 1)) * TimeSpan.SecondsPerDay, 6);
+        var totalDays = (long)days + (long)carriedDays + (long)(carriedSeconds / TimeSpan.SecondsPerDay);
+        var totalMicros = (long)Math.Round(micros + (carriedSeconds % TimeSpan.SecondsPerDay * PgTimes.Second));
+        return Of((long)months, totalDays, totalMicros);
     }
 
     [GeneratedRegex(@"\G\s*(?<t>t)?(?<sign>[+-]?)\s*(?<number>[0-9]{1,16}(?:\.[0-9]*)?|\.[0-9]+)(?![0-9])"

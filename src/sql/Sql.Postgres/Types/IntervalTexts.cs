@@ -23,8 +23,15 @@ internal static partial class IntervalTexts
     };
 
     /// <summary>In the SQL standard's style, a minus at the start counts for all fields, unless another field has a sign.</summary>
-    public static Interval Parse(string text, string style) =>
-        style == Standard && text.TrimStart() is ['-', .. var rest] && !LaterSign().IsMatch(rest) ? -Interval.Parse(rest) : Interval.Parse(text);
+    public static Interval Parse(string text, string style)
+    {
+        if (style == Standard && text.TrimStart() is ['-', .. var rest] && !LaterSign().IsMatch(rest))
+        {
+            return -Interval.Parse(rest);
+        }
+
+        return Interval.Parse(text);
+    }
 
     /// <summary>Reads a literal such as <c>'1 2:03' DAY TO MINUTE</c>. What is smaller than the last field is cut off.</summary>
     /// <returns>A text that means this interval in every style.</returns>
@@ -40,7 +47,13 @@ internal static partial class IntervalTexts
             text = MinutesAndSeconds().Replace(text, "0:$0");
         }
 
-        var value = Interval.Parse(LastNumber().IsMatch(text) ? $"{text} {last}" : text);
+        // A trailing number without a unit counts the last field.
+        if (LastNumber().IsMatch(text))
+        {
+            text = $"{text} {last}";
+        }
+
+        var value = Interval.Parse(text);
         return AsIso(last switch
         {
             "YEAR" => new Interval(value.Months / 12 * 12, 0, 0),
@@ -66,10 +79,15 @@ internal static partial class IntervalTexts
         var parts = FieldsOf(value).Zip("YMDHMS", (count, unit) => count == 0 ? "" : Digits(count) + unit).ToArray();
         var date = string.Concat(parts[..3]);
         var time = string.Concat(parts[3..]);
-        return time.Length > 0 ? $"P{date}T{time}" : date.Length > 0 ? $"P{date}" : "PT0S";
+        if (time.Length > 0)
+        {
+            return $"P{date}T{time}";
+        }
+
+        return date.Length > 0 ? $"P{date}" : "PT0S";
     }
 
-    /// <summary>If the first field is negative, all signs are turned and "ago" follows.</summary>
+    /// <summary>If the first field is negative, all fields are negated and "ago" follows.</summary>
     private static string AsVerbose(Interval value)
     {
         var fields = FieldsOf(value).Zip(["year", "mon", "day", "hour", "min", "sec"]).Where(field => field.First != 0).ToList();
@@ -79,9 +97,16 @@ internal static partial class IntervalTexts
         }
 
         var sign = Math.Sign(fields[0].First);
-        var parts = fields.Select(field => (Count: field.First * sign, Unit: field.Second))
-            .Select(field => $"{Digits(field.Count)} {field.Unit}{(field is (1, _) or (-1, "sec") ? "" : "s")}");
-        return $"@ {string.Join(' ', parts)}{(sign < 0 ? " ago" : "")}";
+        var parts = fields.Select(field => FormatVerboseField(count: field.First * sign, unit: field.Second));
+        var suffix = sign < 0 ? " ago" : "";
+        return $"@ {string.Join(' ', parts)}{suffix}";
+    }
+
+    private static string FormatVerboseField(decimal count, string unit)
+    {
+        var isSingular = (count, unit) is (1, _) or (-1, "sec");
+        var plural = isSingular ? "" : "s";
+        return $"{Digits(count)} {unit}{plural}";
     }
 
     /// <summary>The standard has intervals of years and months, and of days and a time, with one sign. Others get a sign on each part.</summary>
@@ -90,14 +115,28 @@ internal static partial class IntervalTexts
         var sizes = Array.ConvertAll(FieldsOf(value), field => Digits(Math.Abs(field)));
         var months = $"{sizes[0]}-{sizes[1]}";
         var time = PgTimeTexts.OfTime(Math.Abs(Math.Max(value.Micros, -long.MaxValue)));
-        time = time[0] == '0' ? time[1..] : time;
-        if ((value.Months != 0 && (value.Days != 0 || value.Micros != 0)) || Math.Sign(value.Days) * Math.Sign(value.Micros) < 0)
+        if (time[0] == '0')
         {
-            return $"{SignOf(value.Months)}{months} {SignOf(value.Days)}{sizes[2]} {SignOf(value.Micros)}{time}";
+            time = time[1..];
         }
 
-        var size = value.Months != 0 ? months : value.Days != 0 ? $"{sizes[2]} {time}" : value.Micros != 0 ? time : "0";
-        return value.Span < 0 ? "-" + size : size;
+        var days = sizes[2];
+        var hasDayTime = value.Days != 0 || value.Micros != 0;
+        var hasMixedKinds = value.Months != 0 && hasDayTime;
+        var hasMixedSigns = Math.Sign(value.Days) * Math.Sign(value.Micros) < 0;
+        if (hasMixedKinds || hasMixedSigns)
+        {
+            return $"{SignOf(value.Months)}{months} {SignOf(value.Days)}{days} {SignOf(value.Micros)}{time}";
+        }
+
+        var magnitude = value switch
+        {
+            { Months: not 0 } => months,
+            { Days: not 0 } => $"{days} {time}",
+            { Micros: not 0 } => time,
+            _ => "0",
+        };
+        return value.Span < 0 ? "-" + magnitude : magnitude;
 
         static char SignOf(long number) => number < 0 ? '-' : '+';
     }

@@ -8,27 +8,27 @@ namespace Milena.Sql.Postgres.Types;
 /// <summary>The casts of PostgreSQL's dialect. A value that does not fit is an error.</summary>
 internal static class PgCasts
 {
+    // The significant decimal digits that each floating-point type always keeps.
+    public const int RealDigits = 6;
+    public const int DoubleDigits = 15;
+
     /// <summary>Whether a value is converted to the other type without an explicit cast.</summary>
     public static bool IsImplicit(SqlType from, SqlType to) => from == to
         || (PgTypes.IsNumber(from) && PgTypes.RankOf(from) <= PgTypes.RankOf(to))
-        || (PgTypes.IsOid(to) && (PgTypes.IsInteger(from) || from == PgTypes.Oid || (PgTypes.IsReg(from) && to == PgTypes.Oid)))
-        || (PgTypes.IsText(from) && ((PgTypes.IsText(to) && to != PgTypes.Char) || to == PgTypes.RegClass))
-        || (from == SqlType.Date && PgTypes.IsTimestamp(to))
-        || (from == SqlType.Timestamp && to == PgTypes.TimestampTz)
-        || (from == SqlType.Time && to == PgTypes.Interval)
+        || IsImplicitToOid(from, to)
+        || IsImplicitFromText(from, to)
+        || IsImplicitBetweenTimes(from, to)
         || (PgTypes.IsShownAsJson(from) && to == PgTypes.Jsonb)
         || (PgTypes.ItemOf(from) is { } item && to is ArrayType array && IsImplicit(item, array.Item))
-        || (from is StructType left && to is StructType right && left.Fields.Count == right.Fields.Count
-            && left.Fields.Zip(right.Fields).All(pair => pair.First.Name == pair.Second.Name && IsImplicit(pair.First.Type, pair.Second.Type)));
+        || IsImplicitBetweenRows(from, to);
 
     /// <summary>Whether a value may be stored in a column of another type without a cast.</summary>
     public static bool IsAssignable(SqlType from, SqlType to) => IsImplicit(from, to)
         || PgTypes.IsText(to)
         || (PgTypes.IsNumber(from) && PgTypes.IsNumber(to))
         || (PgTypes.IsOid(from) && PgTypes.IsInteger(to))
-        || (PgTypes.IsTimestamp(from) && (PgTypes.IsTimestamp(to) || to == SqlType.Date || to == SqlType.Time))
-        || (from == PgTypes.Interval && to == SqlType.Time)
-        || ((PgTypes.IsJson(from) || PgTypes.IsShownAsJson(from)) && (PgTypes.IsJson(to) || PgTypes.IsShownAsJson(to)))
+        || IsAssignableBetweenTimes(from, to)
+        || (IsJsonLike(from) && IsJsonLike(to))
         || (PgTypes.ItemOf(from) is { } item && to is ArrayType array && IsAssignable(item, array.Item));
 
     /// <summary>The common type of two types, as in UNION; null if there is none.</summary>
@@ -40,28 +40,57 @@ internal static class PgCasts
         _ when PgTypes.IsOid(first) && PgTypes.IsOid(second) => PgTypes.Oid,
         _ when PgTypes.ItemOf(first) is { } left && PgTypes.ItemOf(second) is { } right =>
             Common(left, right) is { } item ? new ArrayType(item) : null,
-        _ => IsImplicit(first, second) ? PgTypes.Unlimited(second) : IsImplicit(second, first) ? PgTypes.Unlimited(first) : null,
+        _ when IsImplicit(first, second) => PgTypes.Unlimited(second),
+        _ when IsImplicit(second, first) => PgTypes.Unlimited(first),
+        _ => null,
     };
 
     /// <summary>Finds what <c>::</c> does; null if there is no such cast.</summary>
-    public static Func<object, object?>? Find(SqlType from, SqlType to, PgContext context) => (from, to) switch
+    public static Func<object, object?>? Find(SqlType from, SqlType to, PgContext context)
     {
-        _ when from == to || (from is DecimalType && to == PgTypes.Numeric) => Same,
-        _ when from == SqlType.Boolean && PgTypes.IsText(to) => value => PgText.Parse((bool)value ? "true" : "false", to, context),
-        _ when from == PgTypes.Bpchar => value => PgText.Parse(((string)value).TrimEnd(' '), to, context),
-        _ when PgTypes.IsText(from) && PgTypes.IsText(to) && to != PgTypes.Char => Same,
-        _ when PgTypes.IsText(from) || PgTypes.IsText(to) => value => PgText.Parse(PgText.Format(value, from, context), to, context),
-        _ when PgTypes.IsNumber(from) && PgTypes.IsNumber(to) => OfNumbers(from, to),
-        _ when (PgTypes.IsInteger(from) || PgTypes.IsOid(from)) && (PgTypes.IsInteger(to) || PgTypes.IsOid(to)) => value => Integer(Long(value), to),
-        _ when from == SqlType.Boolean && to == SqlType.Integer => value => (bool)value ? 1 : 0,
-        _ when from == SqlType.Integer && to == SqlType.Boolean => value => (int)value != 0,
-        _ when PgTypes.ItemOf(from) is { } item && to is ArrayType array => Find(item, array.Item, context) is { } cast
-            ? value => ((IList)value).Cast<object?>().Select(entry => entry is null ? null : cast(entry)).ToList()
-            : null,
-        (StructType left, StructType right) when left.Fields.Count == right.Fields.Count => OfRows(left, right, context),
-        _ when PgTypes.IsJson(from) || PgTypes.IsShownAsJson(from) => OfJson(from, to, context),
-        _ => OfTimes(from, to, context.Session),
-    };
+        var onlyDropsLimits = from is DecimalType && to == PgTypes.Numeric;
+        if (from == to || onlyDropsLimits)
+        {
+            return Same;
+        }
+
+        if (PgTypes.IsText(from) || PgTypes.IsText(to))
+        {
+            return CreateTextCast(from, to, context);
+        }
+
+        if (PgTypes.IsNumber(from) && PgTypes.IsNumber(to))
+        {
+            return OfNumbers(from, to);
+        }
+
+        if (IsIntegerOrOid(from) && IsIntegerOrOid(to))
+        {
+            return value => Integer(Long(value), to);
+        }
+
+        if (from == SqlType.Boolean && to == SqlType.Integer)
+        {
+            return value => (bool)value ? 1 : 0;
+        }
+
+        if (from == SqlType.Integer && to == SqlType.Boolean)
+        {
+            return value => (int)value != 0;
+        }
+
+        if (PgTypes.ItemOf(from) is { } item && to is ArrayType array)
+        {
+            return Find(item, array.Item, context) is { } itemCast ? CreateArrayCast(itemCast) : null;
+        }
+
+        if (from is StructType left && to is StructType right && left.Fields.Count == right.Fields.Count)
+        {
+            return OfRows(left, right, context);
+        }
+
+        return IsJsonLike(from) ? OfJson(from, to, context) : OfTimes(from, to, context.Session);
+    }
 
     /// <summary>The cast that changes nothing.</summary>
     public static Func<object, object?> Same { get; } = value => value;
@@ -77,10 +106,25 @@ internal static class PgCasts
 
     /// <summary>Makes a value of an integer type or an oid.</summary>
     /// <exception cref="SqlException">The type does not hold the number.</exception>
-    public static object Integer(long number, SqlType type) => !Holds(type, number) ? throw OutOfRange(type)
-        : type == SqlType.Bigint ? number
-        : type == SqlType.Integer || type == PgTypes.Smallint ? (object)(int)number
-        : (long)(uint)number;
+    public static object Integer(long number, SqlType type)
+    {
+        if (!Holds(type, number))
+        {
+            throw OutOfRange(type);
+        }
+
+        if (type == SqlType.Bigint)
+        {
+            return number;
+        }
+
+        if (type == SqlType.Integer || type == PgTypes.Smallint)
+        {
+            return (int)number;
+        }
+
+        return (long)(uint)number;
+    }
 
     public static long Long(object value) => value is int number ? number : (long)value;
 
@@ -110,9 +154,84 @@ internal static class PgCasts
         return (float)number;
     }
 
+    private static bool IsJsonLike(SqlType type) => PgTypes.IsJson(type) || PgTypes.IsShownAsJson(type);
+
+    private static bool IsIntegerOrOid(SqlType type) => PgTypes.IsInteger(type) || PgTypes.IsOid(type);
+
+    private static bool IsImplicitToOid(SqlType from, SqlType to)
+    {
+        if (PgTypes.IsInteger(from) || from == PgTypes.Oid)
+        {
+            return PgTypes.IsOid(to);
+        }
+
+        return PgTypes.IsReg(from) && to == PgTypes.Oid;
+    }
+
+    private static bool IsImplicitFromText(SqlType from, SqlType to)
+    {
+        if (!PgTypes.IsText(from) || to == PgTypes.Char)
+        {
+            return false;
+        }
+
+        return PgTypes.IsText(to) || to == PgTypes.RegClass;
+    }
+
+    private static bool IsImplicitBetweenTimes(SqlType from, SqlType to) =>
+        (from == SqlType.Date && PgTypes.IsTimestamp(to))
+        || (from == SqlType.Timestamp && to == PgTypes.TimestampTz)
+        || (from == SqlType.Time && to == PgTypes.Interval);
+
+    private static bool IsImplicitBetweenRows(SqlType from, SqlType to)
+    {
+        if (from is not StructType left || to is not StructType right || left.Fields.Count != right.Fields.Count)
+        {
+            return false;
+        }
+
+        return left.Fields.Zip(right.Fields)
+            .All(pair => pair.First.Name == pair.Second.Name && IsImplicit(pair.First.Type, pair.Second.Type));
+    }
+
+    private static bool IsAssignableBetweenTimes(SqlType from, SqlType to)
+    {
+        if (PgTypes.IsTimestamp(from))
+        {
+            return PgTypes.IsTimestamp(to) || to == SqlType.Date || to == SqlType.Time;
+        }
+
+        return from == PgTypes.Interval && to == SqlType.Time;
+    }
+
+    /// <summary>A cast from or to a text type.</summary>
+    private static Func<object, object?> CreateTextCast(SqlType from, SqlType to, PgContext context)
+    {
+        if (from == SqlType.Boolean)
+        {
+            return value => PgText.Parse((bool)value ? "true" : "false", to, context);
+        }
+
+        if (from == PgTypes.Bpchar)
+        {
+            return value => PgText.Parse(((string)value).TrimEnd(' '), to, context);
+        }
+
+        if (PgTypes.IsText(from) && PgTypes.IsText(to) && to != PgTypes.Char)
+        {
+            return Same;
+        }
+
+        return value => PgText.Parse(PgText.Format(value, from, context), to, context);
+    }
+
+    private static Func<object, object?> CreateArrayCast(Func<object, object?> itemCast) =>
+        value => ((IList)value).Cast<object?>().Select(entry => entry is null ? null : itemCast(entry)).ToList();
+
     private static Func<object, object?> OfNumbers(SqlType from, SqlType to) => to switch
     {
-        DecimalType digits when IsFloat(from) => value => Fit(PgNumbers.Of((double)value, from == PgTypes.Real ? 6 : 15), digits),
+        DecimalType digits when from == PgTypes.Real => value => Fit(PgNumbers.Of((double)value, RealDigits), digits),
+        DecimalType digits when from == SqlType.Double => value => Fit(PgNumbers.Of((double)value, DoubleDigits), digits),
         DecimalType digits => value => Fit(value, digits),
         _ when to == SqlType.Double => value => ToDouble(value),
         _ when to == PgTypes.Real => value => Real(ToDouble(value)),
@@ -123,8 +242,15 @@ internal static class PgCasts
 
     private static bool IsFloat(SqlType type) => type == PgTypes.Real || type == SqlType.Double;
 
-    private static object NarrowToInteger(double rounded, SqlType type) =>
-        rounded is >= long.MinValue and < long.MaxValue ? Integer((long)rounded, type) : throw OutOfRange(type);
+    private static object NarrowToInteger(double rounded, SqlType type)
+    {
+        if (rounded is not (>= long.MinValue and < long.MaxValue))
+        {
+            throw OutOfRange(type);
+        }
+
+        return Integer((long)rounded, type);
+    }
 
     private static object NarrowToInteger(BigInteger rounded, SqlType type)
     {
@@ -142,37 +268,54 @@ internal static class PgCasts
         double number => number,
         decimal { Scale: <= 6 } and > -1e9m and < 1e9m => (double)(decimal)value,
         int or long => Long(value),
-        _ => double.Parse(Decimals.TextOf(value, 0), CultureInfo.InvariantCulture) is var number && double.IsFinite(number)
-            ? number
-            : throw OutOfRange(SqlType.Double),
+        _ => ParseFiniteDouble(Decimals.TextOf(value, 0)),
     };
+
+    private static double ParseFiniteDouble(string text)
+    {
+        var number = double.Parse(text, CultureInfo.InvariantCulture);
+        if (!double.IsFinite(number))
+        {
+            throw OutOfRange(SqlType.Double);
+        }
+
+        return number;
+    }
 
     private static Func<object, object?>? OfRows(StructType from, StructType to, PgContext context)
     {
         var casts = from.Fields.Zip(to.Fields, (left, right) => Find(left.Type, right.Type, context)).ToList();
-        return casts.Contains(null) ? null : value =>
-            ((object?[])value).Select((field, index) => field is null ? null : casts[index]!(field)).ToArray();
-    }
-
-    private static Func<object, object?>? OfJson(SqlType from, SqlType to, PgContext context)
-    {
-        if (PgTypes.IsJson(to) || PgTypes.IsShownAsJson(to))
-        {
-            return to == PgTypes.Jsonb || to == PgTypes.Json
-                ? value => PgJson.Of(value, from, context, isBinary: true)
-                : value => PgJson.ValueOf(PgJson.Parse(PgText.Format(value, from, context)), to, context);
-        }
-
-        if (from != PgTypes.Jsonb || !(PgTypes.IsNumber(to) || to == SqlType.Boolean))
+        if (casts.Contains(null))
         {
             return null;
         }
 
-        var ofNumber = Find(PgTypes.Numeric, to, context);
+        return value => ((object?[])value).Select((field, index) => field is null ? null : casts[index]!(field)).ToArray();
+    }
+
+    private static Func<object, object?>? OfJson(SqlType from, SqlType to, PgContext context)
+    {
+        if (PgTypes.IsJson(to))
+        {
+            return value => PgJson.Of(value, from, context, isBinary: true);
+        }
+
+        if (PgTypes.IsShownAsJson(to))
+        {
+            return value => PgJson.ValueOf(PgJson.Parse(PgText.Format(value, from, context)), to, context);
+        }
+
+        var isToScalar = PgTypes.IsNumber(to) || to == SqlType.Boolean;
+        if (from != PgTypes.Jsonb || !isToScalar)
+        {
+            return null;
+        }
+
+        var numberCast = Find(PgTypes.Numeric, to, context);
         return value => PgJson.Parse((string)value).ValueKind switch
         {
-            JsonValueKind.Number when ofNumber is not null => ofNumber(Decimals.Parse((string)value)),
-            JsonValueKind.True or JsonValueKind.False when ofNumber is null => (string)value == "true",
+            JsonValueKind.Number when numberCast is not null => numberCast(Decimals.Parse((string)value)),
+            JsonValueKind.True or JsonValueKind.False when numberCast is null => (string)value == "true",
             _ => throw SqlError.Of(SqlError.InvalidParameterValue, $"cannot cast jsonb {value} to type {PgTypes.Display(to)}"),
         };
     }
@@ -181,22 +324,61 @@ internal static class PgCasts
 
     private static Func<object, object?>? OfTimes(SqlType from, SqlType to, IPgSession session)
     {
-        if (from == SqlType.Time || from == PgTypes.Interval)
+        if (from == SqlType.Time && to == PgTypes.Interval)
         {
-            return to == PgTypes.Interval ? value => new Interval(0, 0, PgTimes.MicrosOf(value))
-                : to == SqlType.Time ? value => PgTimes.Time(PgTimes.TimeOf(((Interval)value).Micros))
-                : null;
+            return value => new Interval(0, 0, PgTimes.MicrosOf(value));
         }
 
-        Func<object, long>? local = from == SqlType.Date ? value => PgTimes.MicrosOfDate((int)value)
-            : from == SqlType.Timestamp ? PgTimes.MicrosOf
-            : from == PgTypes.TimestampTz ? value => PgZones.ToLocal(PgTimes.MicrosOf(value), session.Zone)
-            : null;
-        return local is null ? null
-            : to == SqlType.Date ? value => PgTimes.DateOf(local(value))
-            : to == SqlType.Timestamp ? value => PgTimes.Timestamp(local(value))
-            : to == PgTypes.TimestampTz ? value => PgTimes.Timestamp(PgZones.ToUtc(local(value), session.Zone))
-            : to == SqlType.Time && from != SqlType.Date ? value => TimeOfDay(local(value))
-            : null;
+        if (from == PgTypes.Interval && to == SqlType.Time)
+        {
+            return value => PgTimes.Time(PgTimes.TimeOf(((Interval)value).Micros));
+        }
+
+        if (FindLocalMicrosConversion(from, session) is not { } toLocalMicros)
+        {
+            return null;
+        }
+
+        if (to == SqlType.Date)
+        {
+            return value => PgTimes.DateOf(toLocalMicros(value));
+        }
+
+        if (to == SqlType.Timestamp)
+        {
+            return value => PgTimes.Timestamp(toLocalMicros(value));
+        }
+
+        if (to == PgTypes.TimestampTz)
+        {
+            return value => PgTimes.Timestamp(PgZones.ToUtc(toLocalMicros(value), session.Zone));
+        }
+
+        if (to == SqlType.Time && from != SqlType.Date)
+        {
+            return value => TimeOfDay(toLocalMicros(value));
+        }
+
+        return null;
+    }
+
+    private static Func<object, long>? FindLocalMicrosConversion(SqlType from, IPgSession session)
+    {
+        if (from == SqlType.Date)
+        {
+            return value => PgTimes.MicrosOfDate((int)value);
+        }
+
+        if (from == SqlType.Timestamp)
+        {
+            return PgTimes.MicrosOf;
+        }
+
+        if (from == PgTypes.TimestampTz)
+        {
+            return value => PgZones.ToLocal(PgTimes.MicrosOf(value), session.Zone);
+        }
+
+        return null;
     }
 }

@@ -53,13 +53,15 @@ internal static class PgJson
     public static string Of(object? value, SqlType type, PgContext context, bool isBinary) => value switch
     {
         null => "null",
-        bool flag => flag ? "true" : "false",
-        string text when PgTypes.IsJson(type) => isBinary && type == PgTypes.Json ? Canonical(Parse(text)) : text,
+        true => "true",
+        false => "false",
+        string text when isBinary && type == PgTypes.Json => Canonical(Parse(text)),
+        string text when PgTypes.IsJson(type) => text,
         double number when !double.IsFinite(number) => Quoted(PgText.Format(value, type, context)),
         double when isBinary => Decimals.TextOf(Decimals.Parse(PgText.Format(value, type, context)), 0),
         _ when PgTypes.IsNumber(type) => PgText.Format(value, type, context),
-        _ when PgTypes.IsTimestamp(type) =>
-            Quoted(PgTimeTexts.OfTimestamp(PgTimes.MicrosOf(value), type == SqlType.Timestamp ? null : context.Session.Zone, isIso: true)),
+        _ when type == SqlType.Timestamp => FormatTimestamp(value, zone: null),
+        _ when type == PgTypes.TimestampTz => FormatTimestamp(value, context.Session.Zone),
         object?[] values when type is StructType row => Object(
             row.Fields.Select((field, index) => (PgNames.Shown(field.Name), Of(values[index], field.Type, context, isBinary))), isBinary),
         IDictionary<object, object?> entries when type is MapType map => Object(
@@ -81,7 +83,12 @@ internal static class PgJson
                 return json.EnumerateArray().Select(item => ValueOf(item, array.Item, context)).ToList();
             case (JsonValueKind.Object, MapType map):
                 var entries = new Dictionary<object, object?>();
-                FieldsOf(json).ForEach(field => entries[PgText.Parse(field.Name, map.Key, context)] = ValueOf(field.Value, map.Value, context));
+                foreach (var (name, value) in FieldsOf(json))
+                {
+                    var key = PgText.Parse(name, map.Key, context);
+                    entries[key] = ValueOf(value, map.Value, context);
+                }
+
                 return entries;
             case (JsonValueKind.Object, StructType row):
                 var values = new object?[row.Fields.Count];
@@ -104,9 +111,18 @@ internal static class PgJson
     public static int FieldOf(StructType row, string name)
     {
         var names = row.Fields.Select(field => field.Name).ToList();
-        return (names.Contains(name) ? names.IndexOf(name) : names.FindIndex(item => PgNames.Shown(item) == name)) is >= 0 and var index
-            ? index
-            : throw SqlError.Of(SqlError.UndefinedColumn, $"the record has no field \"{name}\"");
+        var index = names.IndexOf(name);
+        if (index < 0)
+        {
+            index = names.FindIndex(storedName => PgNames.Shown(storedName) == name);
+        }
+
+        if (index < 0)
+        {
+            throw SqlError.Of(SqlError.UndefinedColumn, $"the record has no field \"{name}\"");
+        }
+
+        return index;
     }
 
     /// <param name="items">As JSON.</param>
@@ -115,10 +131,19 @@ internal static class PgJson
     /// <param name="fields">The values are JSON.</param>
     public static string Object(IEnumerable<(string Name, string Value)> fields, bool isBinary)
     {
-        fields = !isBinary ? fields
-            : fields.Reverse().DistinctBy(field => field.Name).OrderBy(field => Encoding.UTF8.GetByteCount(field.Name))
+        if (isBinary)
+        {
+            // A jsonb keeps the last value of each key, and orders shorter keys first.
+            fields = fields.Reverse()
+                .DistinctBy(field => field.Name)
+                .OrderBy(field => Encoding.UTF8.GetByteCount(field.Name))
                 .ThenBy(field => field.Name, StringComparer.Ordinal);
-        return $"{{{string.Join(isBinary ? ", " : ",", fields.Select(field => $"{Quoted(field.Name)}{(isBinary ? ": " : ":")}{field.Value}"))}}}";
+        }
+
+        var comma = isBinary ? ", " : ",";
+        var colon = isBinary ? ": " : ":";
+        var members = fields.Select(field => $"{Quoted(field.Name)}{colon}{field.Value}");
+        return $"{{{string.Join(comma, members)}}}";
     }
 
     public static string Quoted(string text)
@@ -129,13 +154,25 @@ internal static class PgJson
         foreach (var character in text)
         {
             var escape = "\"\\\b\f\n\r\t".IndexOf(character, StringComparison.Ordinal);
-            _ = escape >= 0 ? quoted.Append('\\').Append("\"\\bfnrt"[escape])
-                : character < ' ' ? quoted.Append(CultureInfo.InvariantCulture, $"\\u{(int)character:x4}")
-                : quoted.Append(character);
+            if (escape >= 0)
+            {
+                quoted.Append('\\').Append("\"\\bfnrt"[escape]);
+            }
+            else if (character < ' ')
+            {
+                quoted.Append(CultureInfo.InvariantCulture, $"\\u{(int)character:x4}");
+            }
+            else
+            {
+                quoted.Append(character);
+            }
         }
 
         return quoted.Append('"').ToString();
     }
+
+    private static string FormatTimestamp(object timestamp, TimeZoneInfo? zone) =>
+        Quoted(PgTimeTexts.OfTimestamp(PgTimes.MicrosOf(timestamp), zone, isIso: true));
 
     /// <summary>.NET finds half a surrogate pair only when a string is read.</summary>
     private static T Unescaped<T>(Func<T> read)

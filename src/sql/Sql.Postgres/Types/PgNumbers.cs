@@ -7,13 +7,23 @@ namespace Milena.Sql.Postgres.Types;
 /// <remarks>Methods take the values of <see cref="Decimals"/>, ints and longs.</remarks>
 internal static class PgNumbers
 {
+    public const int MinSignificantDigits = 16;
+
+    /// <summary>PostgreSQL stores a numeric in base 10,000.</summary>
+    public const int DigitsPerGroup = 4;
+
+    private const double BitsPerDigit = 3.32;
+
     public static object Add(object left, object right)
     {
         // Fast path. .NET's decimal rounds a result that it cannot hold, which shows as a smaller scale.
-        if (left is decimal x && right is decimal y && Math.Abs(x) < 1e28m && Math.Abs(y) < 1e28m
-            && x + y is var sum && sum.Scale == Math.Max(x.Scale, y.Scale))
+        if (left is decimal x && right is decimal y && AreBothBelow(x, y, 1e28m))
         {
-            return sum;
+            var sum = x + y;
+            if (sum.Scale == Math.Max(x.Scale, y.Scale))
+            {
+                return sum;
+            }
         }
 
         var scale = Math.Max(ScaleOf(left), ScaleOf(right));
@@ -24,10 +34,13 @@ internal static class PgNumbers
 
     public static object Multiply(object left, object right)
     {
-        if (left is decimal x && right is decimal y && Math.Abs(x) < 1e14m && Math.Abs(y) < 1e14m
-            && x * y is var product && product.Scale == x.Scale + y.Scale)
+        if (left is decimal x && right is decimal y && AreBothBelow(x, y, 1e14m))
         {
-            return product;
+            var product = x * y;
+            if (product.Scale == x.Scale + y.Scale)
+            {
+                return product;
+            }
         }
 
         var first = Decimals.PartsOf(left);
@@ -39,8 +52,15 @@ internal static class PgNumbers
     {
         var dividend = LeadOf(left);
         var divisor = LeadOf(right);
-        var weight = dividend.Weight - divisor.Weight - (dividend.Group <= divisor.Group ? 1 : 0);
-        var scale = Math.Min(Math.Max(16 - (4 * weight), Math.Max(ScaleOf(left), ScaleOf(right))), Decimals.MaxDigits);
+        var quotientWeight = dividend.Weight - divisor.Weight;
+        if (dividend.Group <= divisor.Group)
+        {
+            quotientWeight--;
+        }
+
+        var scaleForPrecision = MinSignificantDigits - (DigitsPerGroup * quotientWeight);
+        var operandScale = Math.Max(ScaleOf(left), ScaleOf(right));
+        var scale = Math.Min(Math.Max(scaleForPrecision, operandScale), Decimals.MaxDigits);
         return Quotient(left, right, scale, Rounding.HalfAway);
     }
 
@@ -70,15 +90,27 @@ internal static class PgNumbers
     /// <summary>Makes a numeric of an int or long.</summary>
     public static object Of(object value) => value switch { int number => (decimal)number, long number => (decimal)number, _ => value };
 
-    public static object Of(BigInteger unscaled, int scale) =>
-        scale <= Decimals.MaxDigits && unscaled.GetBitLength() < (Decimals.MaxDigits + scale) * 3.32
-            ? Decimals.Of(unscaled, scale)
-            : throw SqlError.Of(SqlError.NumericValueOutOfRange, "value overflows numeric format");
+    public static object Of(BigInteger unscaled, int scale)
+    {
+        if (scale > Decimals.MaxDigits || unscaled.GetBitLength() >= (Decimals.MaxDigits + scale) * BitsPerDigit)
+        {
+            throw SqlError.Of(SqlError.NumericValueOutOfRange, "value overflows numeric format");
+        }
+
+        return Decimals.Of(unscaled, scale);
+    }
 
     /// <param name="digits">How many significant digits are kept.</param>
-    public static object Of(double value, int digits) => double.IsFinite(value)
-        ? Decimals.Parse(value == 0 ? "0" : value.ToString($"G{digits}", CultureInfo.InvariantCulture))
-        : throw SqlError.Of(SqlError.FeatureNotSupported, "a numeric cannot be NaN or infinite");
+    public static object Of(double value, int digits)
+    {
+        if (!double.IsFinite(value))
+        {
+            throw SqlError.Of(SqlError.FeatureNotSupported, "a numeric cannot be NaN or infinite");
+        }
+
+        var text = value == 0 ? "0" : value.ToString($"G{digits}", CultureInfo.InvariantCulture);
+        return Decimals.Parse(text);
+    }
 
     /// <summary>The first group of four digits that is not zero, and its place from the point. PostgreSQL chooses scales by these.</summary>
     public static (int Weight, int Group) LeadOf(object value)
@@ -91,8 +123,14 @@ internal static class PgNumbers
 
         var digits = BigInteger.Abs(unscaled).ToString(CultureInfo.InvariantCulture);
         var exponent = digits.Length - scale - 1;
-        return (exponent >> 2, int.Parse(digits.PadRight(4, '0').AsSpan(0, (exponent & 3) + 1), CultureInfo.InvariantCulture));
+
+        // Unlike / and %, the shift and the mask round a negative exponent down.
+        var weight = exponent >> 2;
+        var groupDigits = digits.PadRight(DigitsPerGroup, '0').AsSpan(0, (exponent & 3) + 1);
+        return (weight, int.Parse(groupDigits, CultureInfo.InvariantCulture));
     }
+
+    private static bool AreBothBelow(decimal x, decimal y, decimal limit) => Math.Abs(x) < limit && Math.Abs(y) < limit;
 
     private static (BigInteger Dividend, BigInteger Divisor) Aligned(object left, object right, out int scale)
     {

@@ -8,7 +8,9 @@ internal static class PgOrder
     {
         (long first, long second) => first.CompareTo(second),
         (int first, int second) => first.CompareTo(second),
-        (double first, double second) => double.IsNaN(first) || double.IsNaN(second) ? second.CompareTo(first) : first.CompareTo(second),
+        // .NET orders NaN first, so the operands are swapped.
+        (double first, double second) when double.IsNaN(first) || double.IsNaN(second) => second.CompareTo(first),
+        (double first, double second) => first.CompareTo(second),
         _ => Values.Compare(left, right),
     };
 }

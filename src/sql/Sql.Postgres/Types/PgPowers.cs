@@ -3,7 +3,10 @@ using System.Numerics;
 namespace Milena.Sql.Postgres.Types;
 
 /// <summary>Roots, powers and logarithms of numerics, with at least 16 significant digits as in PostgreSQL.</summary>
-/// <remarks>They are calculated with integers that have <see cref="Spare"/> more digits than the result. Callers check the domains.</remarks>
+/// <remarks>
+/// They are calculated in fixed point, with <see cref="Spare"/> more decimal places than the result; <c>one</c> is 1 in
+/// that representation. Callers check the domains.
+/// </remarks>
 internal static class PgPowers
 {
     private const int Spare = 20;
@@ -18,7 +21,7 @@ internal static class PgPowers
     {
         var digits = DigitsOf(Decimals.ToDouble(value) / Math.Log(10));
         var scale = ScaleFor(digits, value);
-        var places = ScaleFor(digits, value) + Math.Max(digits, 0) + Spare;
+        var places = scale + Math.Max(digits, 0) + Spare;
         return Rounded(Exp(Decimals.Unscaled(value, places), Decimals.Power(places)), places, scale);
     }
 
@@ -28,38 +31,50 @@ internal static class PgPowers
         return Rounded(Ln(value, scale + Spare), scale + Spare, scale);
     }
 
-    public static object Log(object root, object value)
+    public static object Log(object logBase, object value)
     {
-        var scale = ScaleFor(DigitsOfLn(value) - DigitsOfLn(root), root, value);
-        var places = scale + Spare + (2 * Math.Abs(DigitsOfLn(root)));
-        return Rounded(Ln(value, places) * Decimals.Power(places) / Ln(root, places), places, scale);
+        var scale = ScaleFor(DigitsOfLn(value) - DigitsOfLn(logBase), logBase, value);
+        var places = scale + Spare + (2 * Math.Abs(DigitsOfLn(logBase)));
+        return Rounded(Ln(value, places) * Decimals.Power(places) / Ln(logBase, places), places, scale);
     }
 
     public static object Power(object value, object exponent)
     {
-        var (unscaled, own) = Decimals.PartsOf(value);
-        var whole = Decimals.Unscaled(exponent, 0);
-        var isWhole = Decimals.Compare(Decimals.Of(whole, 0), exponent) == 0;
+        var (unscaled, valueScale) = Decimals.PartsOf(value);
+        var integerExponent = Decimals.Unscaled(exponent, 0);
+        var isIntegerExponent = Decimals.Compare(Decimals.Of(integerExponent, 0), exponent) == 0;
         if (unscaled.IsZero)
         {
             return PgNumbers.Round(PgNumbers.SignOf(exponent) == 0 ? 1m : 0m, 16);
         }
 
-        var digits = DigitsOf(Decimals.ToDouble(exponent) * (BigInteger.Log10(BigInteger.Abs(unscaled)) - own));
-        var scale = isWhole ? ScaleFor(Math.Min(digits, 0), value) : ScaleFor(digits, value, exponent);
-        var places = scale + Math.Max(digits, 0) + Spare + (int)(whole.GetBitLength() / 3);
-        var integer = Decimals.Power(places);
-        var size = Exp(Ln(Decimals.Of(BigInteger.Abs(unscaled), own), places) * Decimals.Unscaled(exponent, places) / integer, integer);
+        var digits = DigitsOf(Decimals.ToDouble(exponent) * (BigInteger.Log10(BigInteger.Abs(unscaled)) - valueScale));
+        var scale = isIntegerExponent ? ScaleFor(Math.Min(digits, 0), value) : ScaleFor(digits, value, exponent);
+        var places = scale + Math.Max(digits, 0) + Spare + (int)(integerExponent.GetBitLength() / 3);
+
+        // |x|^y = exp(y ln |x|)
+        var one = Decimals.Power(places);
+        var logarithm = Ln(Decimals.Of(BigInteger.Abs(unscaled), valueScale), places);
+        var magnitude = Exp(logarithm * Decimals.Unscaled(exponent, places) / one, one);
+
         // Round twice, so that an exact half which the series has missed in its last digits is still a half.
-        size = Decimals.Divide(size, Decimals.Power(places - scale - (Spare / 2)), Rounding.HalfAway);
-        return Rounded(unscaled.Sign < 0 && !whole.IsEven ? -size : size, scale + (Spare / 2), scale);
+        magnitude = Decimals.Divide(magnitude, Decimals.Power(places - scale - (Spare / 2)), Rounding.HalfAway);
+        var isNegative = unscaled.Sign < 0 && !integerExponent.IsEven;
+        return Rounded(isNegative ? -magnitude : magnitude, scale + (Spare / 2), scale);
     }
 
     private static int ScaleFor(int digits, params object[] values) =>
-        Math.Clamp(Math.Max(16 - digits, values.Max(PgNumbers.ScaleOf)), 0, Decimals.MaxDigits);
+        Math.Clamp(Math.Max(PgNumbers.MinSignificantDigits - digits, values.Max(PgNumbers.ScaleOf)), 0, Decimals.MaxDigits);
 
-    private static int DigitsOf(double log10) =>
-        Math.Abs(log10) < Decimals.MaxDigits ? (int)log10 : throw SqlError.Of(SqlError.NumericValueOutOfRange, "value overflows numeric format");
+    private static int DigitsOf(double log10)
+    {
+        if (double.IsNaN(log10) || Math.Abs(log10) >= Decimals.MaxDigits)
+        {
+            throw SqlError.Of(SqlError.NumericValueOutOfRange, "value overflows numeric format");
+        }
+
+        return (int)log10;
+    }
 
     /// <summary>The place of the logarithm's first digit. Near 1, the logarithm is about the distance from 1.</summary>
     private static int DigitsOfLn(object value)
@@ -67,7 +82,7 @@ internal static class PgPowers
         if (Decimals.ToDouble(value) is >= 0.9 and <= 1.1)
         {
             var (weight, group) = PgNumbers.LeadOf(PgNumbers.Subtract(value, 1m));
-            return group == 0 ? 0 : (4 * weight) + (int)Math.Log10(group);
+            return group == 0 ? 0 : (PgNumbers.DigitsPerGroup * weight) + (int)Math.Log10(group);
         }
 
         var (unscaled, scale) = Decimals.PartsOf(value);
@@ -81,8 +96,14 @@ internal static class PgPowers
     public static BigInteger IntegerSqrt(BigInteger number)
     {
         var root = BigInteger.One << (int)((number.GetBitLength() / 2) + 1);
-        while (!root.IsZero && (root + (number / root)) / 2 is var next && next < root)
+        while (!root.IsZero)
         {
+            var next = (root + (number / root)) / 2;
+            if (next >= root)
+            {
+                break;
+            }
+
             root = next;
         }
 
@@ -93,30 +114,39 @@ internal static class PgPowers
     private static BigInteger Exp(BigInteger exponent, BigInteger one)
     {
         var halvings = (int)BigInteger.Abs(exponent / one).GetBitLength() + 2;
-        var small = exponent >> halvings;
+        var reducedExponent = exponent >> halvings;
         var term = one;
         var sum = one;
         for (var n = 1; !term.IsZero; n++)
         {
-            sum += term = term * small / one / n;
+            term = term * reducedExponent / one / n;
+            sum += term;
         }
 
-        return Enumerable.Range(0, halvings).Aggregate(sum, (power, _) => power * power / one);
+        for (var i = 0; i < halvings; i++)
+        {
+            sum = sum * sum / one;
+        }
+
+        return sum;
     }
 
     /// <summary>Splits off powers of 2 and 10, so that the series gets a number between 1 and 2.</summary>
     private static BigInteger Ln(object value, int places)
     {
         var (unscaled, scale) = Decimals.PartsOf(value);
-        var integer = Decimals.Power(places);
+        var one = Decimals.Power(places);
         if (unscaled == Decimals.Power(scale))
         {
             return 0;
         }
 
-        var twos = (int)unscaled.GetBitLength() - 1;
-        var ofTwo = Series(2 * integer, integer);
-        return Series((unscaled * integer) >> twos, integer) + (twos * ofTwo) - (scale * ((3 * ofTwo) + Series(integer * 5 / 4, integer)));
+        // value = mantissa × 2^binaryExponent / 10^scale, and 10 = 2³ × 5/4.
+        var binaryExponent = (int)unscaled.GetBitLength() - 1;
+        var mantissa = (unscaled * one) >> binaryExponent;
+        var lnTwo = Series(2 * one, one);
+        var lnTen = (3 * lnTwo) + Series(one * 5 / 4, one);
+        return Series(mantissa, one) + (binaryExponent * lnTwo) - (scale * lnTen);
     }
 
     /// <summary>ln x = 2 (z + z³/3 + z⁵/5 + …) with z = (x − 1) / (x + 1).</summary>
@@ -127,7 +157,7 @@ internal static class PgPowers
         var square = term * term / one;
         for (var n = 1; !term.IsZero; n += 2)
         {
-            sum = sum + (term / n);
+            sum += term / n;
             term = term * square / one;
         }
 

@@ -33,23 +33,42 @@ internal sealed record PgStyles(bool IsDayFirst, string Intervals, bool EscapesB
             DateStyle => DateStyleOf(word, current),
             IntervalStyle => IntervalTexts.Styles.Contains(word) ? word : null,
             ByteaOutput => word is "hex" or "escape" ? word : null,
-            _ => int.TryParse(word, CultureInfo.InvariantCulture, out var digits) && digits is >= -15 and <= 3
-                ? digits.ToString(CultureInfo.InvariantCulture)
-                : null,
+            _ => NormalizeFloatDigits(word),
         };
+    }
+
+    private static string? NormalizeFloatDigits(string text)
+    {
+        if (!int.TryParse(text, CultureInfo.InvariantCulture, out var digits) || digits is < -15 or > 3)
+        {
+            return null;
+        }
+
+        return digits.ToString(CultureInfo.InvariantCulture);
     }
 
     private static string? DateStyleOf(string words, string current)
     {
-        var orders = words.Split(',', StringSplitOptions.TrimEntries).Where(word => word is not ("iso" or "default")).Select(word => word switch
+        var orders = words.Split(',', StringSplitOptions.TrimEntries)
+            .Where(word => word is not ("iso" or "default"))
+            .Select(ParseDateOrder)
+            .Distinct()
+            .ToList();
+        return orders switch
         {
-            "mdy" or "us" or "noneuro" or "noneuropean" => "ISO, MDY",
-            "dmy" or "euro" or "european" => "ISO, DMY",
-            "ymd" => "ISO, YMD",
-            "sql" or "postgres" or "german" =>
-                throw SqlError.Of(SqlError.FeatureNotSupported, "dates are shown only in the style ISO; to_char gives other forms"),
+            [] => current,
+            [var only] => only,
             _ => null,
-        });
-        return orders.Distinct().ToList() switch { [] => current, [var only] => only, _ => null };
+        };
     }
+
+    private static string? ParseDateOrder(string word) => word switch
+    {
+        "mdy" or "us" or "noneuro" or "noneuropean" => "ISO, MDY",
+        "dmy" or "euro" or "european" => "ISO, DMY",
+        "ymd" => "ISO, YMD",
+        "sql" or "postgres" or "german" =>
+            throw SqlError.Of(SqlError.FeatureNotSupported, "dates are shown only in the style ISO; to_char gives other forms"),
+        _ => null,
+    };
 }

@@ -17,21 +17,21 @@ internal static class PgText
     public static string Format(object value, SqlType type, PgContext context) => value switch
     {
         string text => text,
-        bool flag => flag ? "t" : "f",
-        double number when context.Session.Styles.FloatDigits is <= 0 and var extra && double.IsFinite(number) =>
-            number.ToString($"g{Math.Max(1, (type == PgTypes.Real ? 6 : 15) + extra)}", CultureInfo.InvariantCulture),
-        double number => Format(number, type == PgTypes.Real),
-        decimal or WideDecimal => Decimals.TextOf(value, type is DecimalType digits && digits != PgTypes.Numeric ? digits.Scale : 0),
-        byte[] bytes => context.Session.Styles.EscapesBytes ? Escaped(bytes) : @"\x" + Convert.ToHexStringLower(bytes),
+        true => "t",
+        false => "f",
+        double number => FormatFloat(number, isSingle: type == PgTypes.Real, context.Session.Styles.FloatDigits),
+        decimal or WideDecimal => Decimals.TextOf(value, GetDeclaredScale(type)),
+        byte[] bytes when context.Session.Styles.EscapesBytes => Escaped(bytes),
+        byte[] bytes => @"\x" + Convert.ToHexStringLower(bytes),
         Interval span => IntervalTexts.Format(span, context.Session.Styles.Intervals),
         int or long when type == SqlType.Bigint || type == SqlType.Integer => Convert.ToString(value, CultureInfo.InvariantCulture)!,
         _ when type == SqlType.Date => PgTimeTexts.OfDate((int)value),
         _ when type == SqlType.Time => PgTimeTexts.OfTime(PgTimes.MicrosOf(value)),
-        _ when PgTypes.IsTimestamp(type) => PgTimeTexts.OfTimestamp(PgTimes.MicrosOf(value), type == SqlType.Timestamp ? null : context.Session.Zone),
+        _ when type == SqlType.Timestamp => PgTimeTexts.OfTimestamp(PgTimes.MicrosOf(value), zone: null),
+        _ when type == PgTypes.TimestampTz => PgTimeTexts.OfTimestamp(PgTimes.MicrosOf(value), context.Session.Zone),
         long oid when PgTypes.IsReg(type) => oid == 0 ? "-" : context.Catalog.NameOf(type, oid),
         _ when PgTypes.IsShownAsJson(type) => PgJson.Of(value, type, context, isBinary: true),
-        IList items when type is ArrayType array =>
-            $"{{{string.Join(',', items.Cast<object?>().Select(item => item is null ? "NULL" : Quoted(Format(item, array.Item, context))))}}}",
+        IList items when type is ArrayType array => FormatArray(items, array.Item, context),
         IList vector => string.Join(' ', vector.Cast<object>()),
         _ => Convert.ToString(value, CultureInfo.InvariantCulture)!,
     };
@@ -39,24 +39,23 @@ internal static class PgText
     /// <exception cref="SqlException">The text is no value of the type.</exception>
     public static object Parse(string text, SqlType type, PgContext context) => type switch
     {
-        _ when type == PgTypes.Char => text.Length > 1 ? text[..(char.IsSurrogate(text[0]) ? 2 : 1)] : text,
+        _ when type == PgTypes.Char => GetFirstCharacter(text),
         _ when PgTypes.IsText(type) || type == PgTypes.AclItem || type == PgTypes.Void => text,
         _ when type == SqlType.Boolean => Boolean(text.Trim().ToLowerInvariant()) ?? throw Invalid(text, type),
-        _ when PgTypes.IsReg(type) && !(text.Length > 0 && text.All(char.IsAsciiDigit)) => text == "-" ? 0L : context.Catalog.OidOf(type, text),
+        _ when PgTypes.IsReg(type) => ParseOidOrName(text, type, context),
         _ when PgTypes.IsInteger(type) || PgTypes.IsOid(type) => Integer(text, type),
         DecimalType digits => PgCasts.Fit(Numeric(text), digits),
         _ when PgTypes.IsNumber(type) => Float(text, type),
         _ when type == SqlType.Bytes => Bytes(text),
         _ when type == PgTypes.Interval => IntervalTexts.Parse(text, context.Session.Styles.Intervals),
         _ when type == SqlType.Date || type == SqlType.Time || PgTypes.IsTimestamp(type) => PgTimeTexts.Parse(text, type, context),
-        _ when type == PgTypes.Uuid => Guid.TryParse(text, out var id) ? id.ToString() : throw Invalid(text, type),
+        _ when type == PgTypes.Uuid => ParseUuid(text),
         _ when type == PgTypes.Jsonb => PgJson.Canonical(PgJson.Parse(text)),
         _ when type == PgTypes.Json => PgJson.Parse(text).GetRawText(),
         _ when PgTypes.IsShownAsJson(type) => PgJson.ValueOf(PgJson.Parse(text), type, context) ?? throw Invalid(text, type),
         _ when PgTypes.IsAbsent(type) => throw Absent(type),
         ArrayType array => Items(text).ConvertAll(item => item is null ? null : Parse(item, array.Item, context)),
-        _ => Allocations.Split(text, " ").Where(item => item.Length > 0)
-            .Select(object? (item) => Integer(item, PgTypes.ItemOf(type)!)).ToList(),
+        _ => ParseVector(text, type),
     };
 
     public static SqlException Invalid(string text, SqlType type) =>
@@ -66,8 +65,16 @@ internal static class PgText
         SqlError.Of(SqlError.FeatureNotSupported, $"values of the type {PgTypes.Display(type)} are not supported");
 
     /// <summary>Parses a literal or parameter. Its memory stays reserved until the statement ends.</summary>
-    public static object ParseConstant(string text, SqlType type, PgContext context) =>
-        type == SqlType.String ? text : CallGuard.Around(SqlType.String, _ => Parse(text, type, context))(text)!;
+    public static object ParseConstant(string text, SqlType type, PgContext context)
+    {
+        if (type == SqlType.String)
+        {
+            return text;
+        }
+
+        var guardedParse = CallGuard.Around(SqlType.String, _ => Parse(text, type, context));
+        return guardedParse(text)!;
+    }
 
     /// <summary>Call it before a text is made. It reserves the memory.</summary>
     /// <exception cref="SqlException">A text of this length must not be made.</exception>
@@ -97,19 +104,43 @@ internal static class PgText
         return Strict.GetString(bytes);
     }
 
+    private static int GetDeclaredScale(SqlType type) =>
+        type is DecimalType digits && digits != PgTypes.Numeric ? digits.Scale : 0;
+
+    private static string FormatArray(IList items, SqlType itemType, PgContext context)
+    {
+        var texts = items.Cast<object?>().Select(item => item is null ? "NULL" : Quoted(Format(item, itemType, context)));
+        return $"{{{string.Join(',', texts)}}}";
+    }
+
+    private static string FormatFloat(double value, bool isSingle, int extraDigits)
+    {
+        if (extraDigits > 0 || !double.IsFinite(value))
+        {
+            return FormatShortestFloat(value, isSingle);
+        }
+
+        var typeDigits = isSingle ? PgCasts.RealDigits : PgCasts.DoubleDigits;
+        return value.ToString($"g{Math.Max(1, typeDigits + extraDigits)}", CultureInfo.InvariantCulture);
+    }
+
     /// <summary>The shortest digits that read back as the same number.</summary>
-    private static string Format(double value, bool isSingle)
+    private static string FormatShortestFloat(double value, bool isSingle)
     {
         var text = isSingle ? ((float)value).ToString(CultureInfo.InvariantCulture) : value.ToString(CultureInfo.InvariantCulture);
-        if (!double.IsFinite(value) || Math.Abs(value) < (isSingle ? 1e6 : 1e15) || text.Contains('E', StringComparison.Ordinal))
+        var exponentThreshold = isSingle ? 1e6 : 1e15;
+        if (!double.IsFinite(value) || Math.Abs(value) < exponentThreshold || text.Contains('E', StringComparison.Ordinal))
         {
             return text.Replace('E', 'e');
         }
 
         // .NET changes to an exponent later than PostgreSQL.
-        var (sign, size) = value < 0 ? ("-", text[1..]) : ("", text);
-        var digits = size.Replace(".", "", StringComparison.Ordinal).TrimEnd('0');
-        return $"{sign}{digits[0]}{(digits.Length > 1 ? "." : "")}{digits[1..]}e+{size.Split('.')[0].Length - 1:00}";
+        var sign = value < 0 ? "-" : "";
+        var magnitude = text[sign.Length..];
+        var digits = magnitude.Replace(".", "", StringComparison.Ordinal).TrimEnd('0');
+        var point = digits.Length > 1 ? "." : "";
+        var exponent = magnitude.Split('.')[0].Length - 1;
+        return $"{sign}{digits[0]}{point}{digits[1..]}e+{exponent:00}";
     }
 
     private static string Escaped(byte[] bytes)
@@ -118,24 +149,87 @@ internal static class PgText
         var text = new StringBuilder(bytes.Length);
         foreach (var value in bytes)
         {
-            _ = value is < 32 or > 126 ? text.Append('\\').Append(value >> 6).Append((value >> 3) & 7).Append(value & 7)
-                : text.Append((char)value, value == '\\' ? 2 : 1);
+            if (value < ' ' || value > '~')
+            {
+                // Three octal digits.
+                text.Append('\\').Append(value >> 6).Append((value >> 3) & 7).Append(value & 7);
+            }
+            else if (value == '\\')
+            {
+                text.Append(@"\\");
+            }
+            else
+            {
+                text.Append((char)value);
+            }
         }
 
         return text.ToString();
     }
 
-    private static string Quoted(string item) =>
-        item.Length > 0 && !item.AsSpan().ContainsAny("{},\"\\ \t\r\n\v\f") && !item.Equals("NULL", StringComparison.OrdinalIgnoreCase)
-            ? item
-            : $"\"{item.Replace(@"\", @"\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
+    private static string Quoted(string item)
+    {
+        var needsQuotes = item.Length == 0
+            || item.AsSpan().ContainsAny("{},\"\\ \t\r\n\v\f")
+            || item.Equals("NULL", StringComparison.OrdinalIgnoreCase);
+        if (!needsQuotes)
+        {
+            return item;
+        }
+
+        var escaped = item.Replace(@"\", @"\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal);
+        return $"\"{escaped}\"";
+    }
+
+    private static string GetFirstCharacter(string text)
+    {
+        if (text.Length <= 1)
+        {
+            return text;
+        }
+
+        return char.IsSurrogate(text[0]) ? text[..2] : text[..1];
+    }
+
+    private static object ParseOidOrName(string text, SqlType type, PgContext context)
+    {
+        if (text.Length > 0 && text.All(char.IsAsciiDigit))
+        {
+            return Integer(text, type);
+        }
+
+        return text == "-" ? 0L : context.Catalog.OidOf(type, text);
+    }
+
+    private static string ParseUuid(string text)
+    {
+        if (!Guid.TryParse(text, out var id))
+        {
+            throw Invalid(text, PgTypes.Uuid);
+        }
+
+        return id.ToString();
+    }
+
+    private static List<object?> ParseVector(string text, SqlType type) => Allocations.Split(text, " ")
+        .Where(item => item.Length > 0)
+        .Select(object? (item) => Integer(item, PgTypes.ItemOf(type)!))
+        .ToList();
 
     private static bool? Boolean(string word)
     {
-        bool Begins(string whole) => word.Length > 0 && whole.StartsWith(word, StringComparison.Ordinal);
-        return Begins("true") || Begins("yes") || word is "on" or "1" ? true
-            : Begins("false") || Begins("no") || word is "of" or "off" or "0" ? false
-            : null;
+        bool IsPrefixOf(string keyword) => word.Length > 0 && keyword.StartsWith(word, StringComparison.Ordinal);
+        if (IsPrefixOf("true") || IsPrefixOf("yes") || word is "on" or "1")
+        {
+            return true;
+        }
+
+        if (IsPrefixOf("false") || IsPrefixOf("no") || word is "of" or "off" or "0")
+        {
+            return false;
+        }
+
+        return null;
     }
 
     private static object Integer(string text, SqlType type)
@@ -146,10 +240,17 @@ internal static class PgText
             return PgCasts.Integer(number, type);
         }
 
-        throw BigInteger.TryParse(digits[..Math.Min(digits.Length, 100)], NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _)
-            ? SqlError.Of(SqlError.NumericValueOutOfRange, $"{PgTypes.Display(type)} cannot hold \"{text}\": it is out of range")
-            : Invalid(text, type);
+        var leadingDigits = digits[..Math.Min(digits.Length, 100)];
+        if (BigInteger.TryParse(leadingDigits, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out _))
+        {
+            throw CreateOutOfRangeError(text, type);
+        }
+
+        throw Invalid(text, type);
     }
+
+    private static SqlException CreateOutOfRangeError(string text, SqlType type) =>
+        SqlError.Of(SqlError.NumericValueOutOfRange, $"{PgTypes.Display(type)} cannot hold \"{text}\": it is out of range");
 
     private static object Numeric(string text)
     {
@@ -187,16 +288,19 @@ internal static class PgText
             return special;
         }
 
-        if (!double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var read))
+        if (!double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var parsed))
         {
             throw Invalid(text, type);
         }
 
-        var number = read;
-        number = type == PgTypes.Real ? (float)number : number;
-        return double.IsFinite(number) && (number != 0 || !text.Split('e', 'E')[0].AsSpan().ContainsAnyInRange('1', '9'))
-            ? number
-            : throw SqlError.Of(SqlError.NumericValueOutOfRange, $"{PgTypes.Display(type)} cannot hold \"{text}\": it is out of range");
+        var number = type == PgTypes.Real ? (float)parsed : parsed;
+        var hasUnderflowed = number == 0 && text.Split('e', 'E')[0].AsSpan().ContainsAnyInRange('1', '9');
+        if (!double.IsFinite(number) || hasUnderflowed)
+        {
+            throw CreateOutOfRangeError(text, type);
+        }
+
+        return number;
     }
 
     private static byte[] Bytes(string text)
@@ -219,8 +323,8 @@ internal static class PgText
             var (value, length) = source.AsSpan(i) switch
             {
                 [(byte)'\\', (byte)'\\', ..] => ('\\', 2),
-                [(byte)'\\', >= 48 and <= 51 and var high, >= 48 and <= 55 and var middle, >= 48 and <= 55 and var low, ..] =>
-                    (((high - 48) * 64) + ((middle - 48) * 8) + low - 48, 4),
+                [(byte)'\\', var high, var middle, var low, ..] when IsOctalByte(high, middle, low) =>
+                    (((high - '0') * 64) + ((middle - '0') * 8) + low - '0', 4),
                 [(byte)'\\', ..] => throw Invalid(text, SqlType.Bytes),
                 _ => ((int)source[i], 1),
             };
@@ -231,41 +335,103 @@ internal static class PgText
         return [.. bytes];
     }
 
+    private static bool IsOctalByte(int high, int middle, int low) =>
+        high is >= '0' and <= '3' && middle is >= '0' and <= '7' && low is >= '0' and <= '7';
+
     /// <summary>Splits an array such as <c>{a,"b c",NULL}</c>.</summary>
     private static List<string?> Items(string text)
     {
         Allocations.ReserveItems(text);
-        var malformed = SqlError.Of(SqlError.InvalidTextRepresentation, $"malformed array literal: \"{text}\"");
         if (text.AsSpan().Trim() is not ['{', .. var inner, '}'])
         {
-            throw malformed;
+            throw CreateMalformedArrayError(text);
         }
 
         var rest = inner.TrimStart();
         var items = new List<string?>();
         while (!rest.IsEmpty)
         {
-            var item = new StringBuilder();
-            var isQuoted = rest[0] == '"';
-            var kept = 0;
-            var at = isQuoted ? 1 : 0;
-            for (; at < rest.Length && rest[at] != (isQuoted ? '"' : ','); at++)
+            var item = rest[0] == '"' ? ReadQuotedItem(ref rest, text) : ReadUnquotedItem(ref rest, text);
+            items.Add(item);
+            if (rest.IsEmpty)
             {
-                var isEscaped = rest[at] == '\\' && at + 1 < rest.Length;
-                item.Append(
-                    isEscaped ? rest[++at]
-                    : isQuoted || rest[at] is not ('{' or '}' or '"') ? rest[at]
-                    : throw (rest[0] == '{' ? SqlError.Of(SqlError.FeatureNotSupported, "an array literal has only one dimension") : malformed));
-                kept = isEscaped || isQuoted ? item.Length : kept;
+                break;
             }
 
-            var value = item.ToString(0, Math.Max(kept, item.ToString().TrimEnd().Length));
-            items.Add(kept == 0 && value.Equals("NULL", StringComparison.OrdinalIgnoreCase) ? null : value);
-            var isComplete = isQuoted ? at < rest.Length : value.Length > 0;
-            rest = isComplete ? rest[(isQuoted ? at + 1 : at)..].TrimStart() : throw malformed;
-            rest = rest.IsEmpty ? rest : rest[0] == ',' && rest[1..].TrimStart() is { IsEmpty: false } next ? next : throw malformed;
+            var afterComma = rest[1..].TrimStart();
+            if (rest[0] != ',' || afterComma.IsEmpty)
+            {
+                throw CreateMalformedArrayError(text);
+            }
+
+            rest = afterComma;
         }
 
         return items;
     }
+
+    /// <param name="rest">Starts at the opening quote, and is advanced past the item and the white space after it.</param>
+    private static string ReadQuotedItem(ref ReadOnlySpan<char> rest, string literal)
+    {
+        var item = new StringBuilder();
+        for (var at = 1; at < rest.Length; at++)
+        {
+            if (rest[at] == '"')
+            {
+                rest = rest[(at + 1)..].TrimStart();
+                return item.ToString();
+            }
+
+            if (rest[at..] is ['\\', _, ..])
+            {
+                at++;
+            }
+
+            item.Append(rest[at]);
+        }
+
+        throw CreateMalformedArrayError(literal);
+    }
+
+    /// <param name="rest">Is advanced to the next comma, or to the end.</param>
+    private static string? ReadUnquotedItem(ref ReadOnlySpan<char> rest, string literal)
+    {
+        if (rest[0] == '{')
+        {
+            throw SqlError.Of(SqlError.FeatureNotSupported, "an array literal has only one dimension");
+        }
+
+        var item = new StringBuilder();
+        var lastEscapeEnd = 0;
+        while (!rest.IsEmpty && rest[0] != ',')
+        {
+            switch (rest)
+            {
+                case ['\\', var escaped, ..]:
+                    item.Append(escaped);
+                    lastEscapeEnd = item.Length;
+                    rest = rest[2..];
+                    break;
+                case ['{' or '}' or '"', ..]:
+                    throw CreateMalformedArrayError(literal);
+                default:
+                    item.Append(rest[0]);
+                    rest = rest[1..];
+                    break;
+            }
+        }
+
+        // Trailing white space is dropped, unless it is escaped.
+        var value = item.ToString(0, Math.Max(lastEscapeEnd, item.ToString().TrimEnd().Length));
+        if (value.Length == 0)
+        {
+            throw CreateMalformedArrayError(literal);
+        }
+
+        var isNull = lastEscapeEnd == 0 && value.Equals("NULL", StringComparison.OrdinalIgnoreCase);
+        return isNull ? null : value;
+    }
+
+    private static SqlException CreateMalformedArrayError(string text) =>
+        SqlError.Of(SqlError.InvalidTextRepresentation, $"malformed array literal: \"{text}\"");
 }

@@ -35,73 +35,72 @@ internal static partial class PgTimeTexts
         }
 
         var offset = zone is null ? 0 : PgZones.OffsetAt(micros, zone);
-        return WithDate(
-            PgTimes.DateOf(micros + offset),
-            $"{(isIso ? 'T' : ' ')}{OfTime(PgTimes.TimeOf(micros + offset))}{(zone is null ? "" : OfOffset(offset, isIso))}");
+        var local = micros + offset;
+        var separator = isIso ? 'T' : ' ';
+        var offsetText = zone is null ? "" : OfOffset(offset, isIso);
+        return WithDate(PgTimes.DateOf(local), $"{separator}{OfTime(PgTimes.TimeOf(local))}{offsetText}");
     }
 
-    public static string OfOffset(long offset, bool hasMinutes = false) =>
-        (offset < 0 ? "-" : "+") + OfTime(Math.Abs(offset))[..(offset % PgTimes.Hour == 0 && !hasMinutes ? 2 : 5)];
+    public static string OfOffset(long offset, bool hasMinutes = false)
+    {
+        var sign = offset < 0 ? "-" : "+";
+        var showsMinutes = hasMinutes || offset % PgTimes.Hour != 0;
+        var length = showsMinutes ? "hh:mm".Length : "hh".Length;
+        return sign + OfTime(Math.Abs(offset))[..length];
+    }
 
     /// <summary>Reads a date, a time or a timestamp. Parts that the type lacks are ignored.</summary>
     /// <exception cref="SqlException">The text is no such value.</exception>
     public static object Parse(string text, SqlType type, PgContext context)
     {
-        var plain = text.Trim();
+        var trimmed = text.Trim();
         var zone = context.Session.Zone;
-        if (Special(plain.ToLowerInvariant(), type, context) is { } special)
+        if (Special(trimmed.ToLowerInvariant(), type, context) is { } special)
         {
             return special;
         }
 
-        var parts = Timestamp().Match(plain);
-        parts = type == SqlType.Time && !parts.Success ? Time().Match(plain) : parts;
-        if (!parts.Success || (type == SqlType.Time && !parts.Groups["hour"].Success))
+        var parts = Timestamp().Match(trimmed);
+        if (type == SqlType.Time && !parts.Success)
+        {
+            parts = Time().Match(trimmed);
+        }
+
+        var lacksRequiredTime = type == SqlType.Time && !parts.Groups["hour"].Success;
+        if (!parts.Success || lacksRequiredTime)
         {
             throw Invalid(text, type);
         }
 
-        var hour = Number(parts, "hour");
-        var half = parts.Groups["half"].Value.ToLowerInvariant();
-        var second = parts.Groups["second"].Success ? double.Parse(parts.Groups["second"].ValueSpan, CultureInfo.InvariantCulture) : 0;
-        var hourOfDay = half switch { "" => hour, "p" => (hour % 12) + 12, _ => hour % 12 };
-        var time = (hourOfDay * PgTimes.Hour) + (Number(parts, "minute") * PgTimes.Minute) + (long)Math.Round(second * PgTimes.Second);
-        if (time > PgTimes.Day || Number(parts, "minute") > 59 || second >= 61 || (half.Length > 0 && hour > 12)
-            || (parts.Groups["year"].Success && Number(parts, "year") == 0))
+        var hasYearZero = parts.Groups["year"].Success && Number(parts, "year") == 0;
+        if (!TryReadTimeOfDay(parts, out var time) || hasYearZero)
         {
             throw SqlError.Of(SqlError.DatetimeFieldOverflow, $"\"{text}\" names a date or time that does not exist");
         }
 
-        zone = parts.Groups["zone"].Success ? ZoneOf(parts.Groups["zone"].Value, text, type) : zone;
+        if (parts.Groups["zone"].Success)
+        {
+            zone = ZoneOf(parts.Groups["zone"].Value, text, type);
+        }
+
         if (type == SqlType.Time)
         {
             return PgTimes.Time(time);
         }
 
-        var month = char.IsAsciiDigit(parts.Groups["month"].Value[0]) ? Number(parts, "month") : MonthOf(parts.Groups["month"].Value);
-        var year = parts.Groups["bc"].Success ? 1 - Number(parts, "year") : Number(parts, "year");
-        var day = Number(parts, "day");
-        if (parts.Groups["ambiguous"].Success && context.Session.Styles.IsDayFirst)
+        var days = ReadDate(parts, context) ?? throw Invalid(text, type);
+        if (type == SqlType.Date)
         {
-            (day, month) = (month, day);
+            return days;
         }
 
-        if (month < 0)
-        {
-            throw Invalid(text, type);
-        }
-
-        var days = PgTimes.DateOf(year, month, day);
         var local = (days * PgTimes.Day) + time;
         if (type != PgTypes.TimestampTz)
         {
-            return type == SqlType.Date ? days : PgTimes.Timestamp(local);
+            return PgTimes.Timestamp(local);
         }
 
-        var east = parts.Groups["east"].Captures.Zip([PgTimes.Hour, PgTimes.Minute, PgTimes.Second])
-            .Sum(part => int.Parse(part.First.ValueSpan, CultureInfo.InvariantCulture) * part.Second);
-        return east >= 16 * PgTimes.Hour ? throw SqlError.Of("22009", $"the offset in \"{text}\" is 16 hours or more from UTC")
-            : PgTimes.Timestamp(parts.Groups["sign"].Value switch { "+" => local - east, "-" => local + east, _ => PgZones.ToUtc(local, zone) });
+        return PgTimes.Timestamp(ConvertToUtc(local, parts, zone, text));
     }
 
     /// <summary>The number of the month with this English name or its first three letters; -1 if there is none.</summary>
@@ -111,6 +110,62 @@ internal static partial class PgTimeTexts
             DateTimeFormatInfo.InvariantInfo.MonthNames,
             month => month.StartsWith(name, StringComparison.OrdinalIgnoreCase) && (name.Length == 3 || name.Length == month.Length));
         return index < 0 ? -1 : index + 1;
+    }
+
+    /// <returns>False if a field is out of range.</returns>
+    private static bool TryReadTimeOfDay(Match parts, out long micros)
+    {
+        var hour = Number(parts, "hour");
+        var minute = Number(parts, "minute");
+        var secondGroup = parts.Groups["second"];
+        var second = secondGroup.Success ? double.Parse(secondGroup.ValueSpan, CultureInfo.InvariantCulture) : 0;
+        var meridiem = parts.Groups["half"].Value.ToLowerInvariant();
+        var hourOfDay = meridiem switch
+        {
+            "" => hour,
+            "p" => (hour % 12) + 12,
+            _ => hour % 12,
+        };
+        micros = (hourOfDay * PgTimes.Hour) + (minute * PgTimes.Minute) + (long)Math.Round(second * PgTimes.Second);
+        if (meridiem.Length > 0 && hour > 12)
+        {
+            return false;
+        }
+
+        return micros <= PgTimes.Day && minute <= 59 && second < 61;
+    }
+
+    /// <returns>The days since 1970; null if the month's name is unknown.</returns>
+    private static int? ReadDate(Match parts, PgContext context)
+    {
+        var monthText = parts.Groups["month"].Value;
+        var month = char.IsAsciiDigit(monthText[0]) ? Number(parts, "month") : MonthOf(monthText);
+        var year = parts.Groups["bc"].Success ? 1 - Number(parts, "year") : Number(parts, "year");
+        var day = Number(parts, "day");
+        if (parts.Groups["ambiguous"].Success && context.Session.Styles.IsDayFirst)
+        {
+            (day, month) = (month, day);
+        }
+
+        return month < 0 ? null : PgTimes.DateOf(year, month, day);
+    }
+
+    /// <summary>Uses the offset in the text, or else the zone.</summary>
+    private static long ConvertToUtc(long local, Match parts, TimeZoneInfo zone, string text)
+    {
+        var offset = parts.Groups["east"].Captures.Zip([PgTimes.Hour, PgTimes.Minute, PgTimes.Second])
+            .Sum(part => int.Parse(part.First.ValueSpan, CultureInfo.InvariantCulture) * part.Second);
+        if (offset >= 16 * PgTimes.Hour)
+        {
+            throw SqlError.Of("22009", $"the offset in \"{text}\" is 16 hours or more from UTC");
+        }
+
+        return parts.Groups["sign"].Value switch
+        {
+            "+" => local - offset,
+            "-" => local + offset,
+            _ => PgZones.ToUtc(local, zone),
+        };
     }
 
     private static string OfInfinity(long value) => value > 0 ? "infinity" : "-infinity";
@@ -129,13 +184,14 @@ internal static partial class PgTimeTexts
 
     private static object? Special(string word, SqlType type, PgContext context)
     {
-        if (word is not ("now" or "today" or "tomorrow" or "yesterday" or "epoch" or "infinity" or "+infinity" or "-infinity")
-            || (type == SqlType.Time && word != "now"))
+        var isFixed = word is "epoch" or "infinity" or "+infinity" or "-infinity";
+        var isRelative = word is "now" or "today" or "tomorrow" or "yesterday";
+        var isSpecial = type == SqlType.Time ? word == "now" : isFixed || isRelative;
+        if (!isSpecial)
         {
             return null;
         }
 
-        var isFixed = word is "epoch" or "infinity" or "+infinity" or "-infinity";
         var now = isFixed ? 0 : PgTimes.MicrosOf(PgTimes.Timestamp(context.Session.TransactionStart));
         var local = PgZones.ToLocal(now, context.Session.Zone);
         local = word switch
@@ -148,24 +204,41 @@ internal static partial class PgTimeTexts
             "tomorrow" => (PgTimes.DateOf(local) + 1) * PgTimes.Day,
             _ => (PgTimes.DateOf(local) - 1) * PgTimes.Day,
         };
-        return type == SqlType.Date ? PgTimes.DateOf(local)
-            : type == SqlType.Time ? PgTimes.Time(PgTimes.TimeOf(local))
-            : type == SqlType.Timestamp || word == "epoch" ? PgTimes.Timestamp(local)
-            : PgTimes.Timestamp(word == "now" ? now : PgZones.ToUtc(local, context.Session.Zone));
+        if (type == SqlType.Date)
+        {
+            return PgTimes.DateOf(local);
+        }
+
+        if (type == SqlType.Time)
+        {
+            return PgTimes.Time(PgTimes.TimeOf(local));
+        }
+
+        if (type == SqlType.Timestamp || word == "epoch")
+        {
+            return PgTimes.Timestamp(local);
+        }
+
+        var utc = word == "now" ? now : PgZones.ToUtc(local, context.Session.Zone);
+        return PgTimes.Timestamp(utc);
     }
 
     private static string WithDate(int days, string time)
     {
         var (year, month, day) = PgTimes.PartsOf(days);
-        return string.Create(CultureInfo.InvariantCulture, $"{(year > 0 ? year : 1 - year):0000}-{month:00}-{day:00}{time}{(year > 0 ? "" : " BC")}");
+        var yearOfEra = year > 0 ? year : 1 - year;
+        var era = year > 0 ? "" : " BC";
+        return string.Create(CultureInfo.InvariantCulture, $"{yearOfEra:0000}-{month:00}-{day:00}{time}{era}");
     }
 
     private static int Number(Match parts, string name) =>
         parts.Groups[name].Success ? int.Parse(parts.Groups[name].ValueSpan, CultureInfo.InvariantCulture) : 0;
 
-    private static SqlException Invalid(string text, SqlType type) => SqlError.Of(
-        SqlError.InvalidDatetimeFormat,
-        $"invalid input syntax for type {(type == PgTypes.TimestampTz ? PgTypes.Display(type) : PgTypes.NameOf(type))}: \"{text}\"");
+    private static SqlException Invalid(string text, SqlType type)
+    {
+        var typeName = type == PgTypes.TimestampTz ? PgTypes.Display(type) : PgTypes.NameOf(type);
+        return SqlError.Of(SqlError.InvalidDatetimeFormat, $"invalid input syntax for type {typeName}: \"{text}\"");
+    }
 
     [GeneratedRegex($@"^{Calendar}(?:\s+(?<bc>bc))?(?:(?:t|\s+){Clock})?{Zone}(?:\s+(?:(?<bc>bc)|ad))?$", RegexOptions.IgnoreCase)]
     private static partial Regex Timestamp();

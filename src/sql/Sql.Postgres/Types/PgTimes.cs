@@ -21,16 +21,18 @@ internal static class PgTimes
     /// <summary>The days from 1970 to the first and last dates: 24 November 4714 BC, as in PostgreSQL, and a day of the year 294,000.</summary>
     private const long FirstDay = -2_440_588, LastDay = 106_660_000;
 
+    private const long MaxTimestampMs = LastDay * (Day / 1000);
+
     /// <summary>The calendar repeats after 400 years, so a year that .NET lacks is moved by whole eras.</summary>
     private const int EraYears = 400, EraDays = 146_097;
 
     /// <summary>The microseconds of a timestamp since 1970, or of a time since midnight.</summary>
     public static long MicrosOf(object value) => value switch
     {
-        PreciseTime fine => fine.Micros,
+        PreciseTime precise => precise.Micros,
         int ms => ms * 1000L,
         long ms when IsInfinite(ms) => ms,
-        _ => (long)value is > -LastDay * (Day / 1000) and < LastDay * (Day / 1000) and var ms ? ms * 1000 : throw OutOfRange("timestamp"),
+        _ => ConvertTimestampToMicros((long)value),
     };
 
     public static object Timestamp(long micros) => IsInfinite(micros) ? micros : Timestamp((Int128)micros);
@@ -44,16 +46,37 @@ internal static class PgTimes
     public static bool IsInfiniteDate(int days) => days is int.MaxValue or int.MinValue;
 
     /// <summary>The midnight at which a date begins.</summary>
-    public static long MicrosOfDate(int days) => days == int.MaxValue ? long.MaxValue : days == int.MinValue ? long.MinValue : Date(days) * Day;
+    public static long MicrosOfDate(int days) => days switch
+    {
+        int.MaxValue => long.MaxValue,
+        int.MinValue => long.MinValue,
+        _ => Date(days) * Day,
+    };
 
-    public static int DateOf(long micros) =>
-        micros == long.MaxValue ? int.MaxValue : micros == long.MinValue ? int.MinValue : (int)((micros - TimeOf(micros)) / Day);
+    public static int DateOf(long micros) => micros switch
+    {
+        long.MaxValue => int.MaxValue,
+        long.MinValue => int.MinValue,
+        _ => (int)((micros - TimeOf(micros)) / Day),
+    };
 
     public static long TimeOf(long micros) => Modulo(micros, Day);
 
-    public static int Date(long days) => days is >= FirstDay and < LastDay ? (int)days : throw OutOfRange("date");
+    public static int Date(long days)
+    {
+        if (days is < FirstDay or >= LastDay)
+        {
+            throw OutOfRange("date");
+        }
 
-    public static long Modulo(long number, long divisor) => number % divisor is < 0 and var rest ? rest + divisor : number % divisor;
+        return (int)days;
+    }
+
+    public static long Modulo(long number, long divisor)
+    {
+        var remainder = number % divisor;
+        return remainder < 0 ? remainder + divisor : remainder;
+    }
 
     /// <summary>0 for Sunday.</summary>
     public static int WeekdayOf(int days) => (int)Modulo(days + 4L, 7);
@@ -68,7 +91,8 @@ internal static class PgTimes
     /// <summary>The year and week of ISO 8601. A week belongs to the year of its Thursday.</summary>
     public static (int Year, int Week) WeekOf(int days)
     {
-        var thursday = days - ((WeekdayOf(days) + 6) % 7) + 3;
+        var daysSinceMonday = (WeekdayOf(days) + 6) % 7;
+        var thursday = days - daysSinceMonday + 3;
         var year = PartsOf(thursday).Year;
         return (year, ((thursday - DateOf(year, 1, 1)) / 7) + 1);
     }
@@ -104,7 +128,9 @@ internal static class PgTimes
             var months = (year * 12L) + month - 1 + interval.Months;
             var newYear = (months - Modulo(months, 12)) / 12;
             var newMonth = (int)Modulo(months, 12) + 1;
-            local = (Date((long)DateOf(newYear, newMonth, Math.Min(day, DaysIn(newYear, newMonth))) + interval.Days) * Day) + TimeOf(local);
+            var newDay = Math.Min(day, DaysIn(newYear, newMonth));
+            var newDate = Date((long)DateOf(newYear, newMonth, newDay) + interval.Days);
+            local = (newDate * Day) + TimeOf(local);
             micros = zone is null ? local : PgZones.ToUtc(local, zone);
         }
 
@@ -120,7 +146,24 @@ internal static class PgTimes
 
     public static SqlException OutOfRange(string type) => SqlError.Of(SqlError.DatetimeFieldOverflow, $"{type} out of range");
 
-    private static object Timestamp(Int128 micros) => micros < FirstDay * Day || micros >= LastDay * Day ? throw OutOfRange("timestamp")
-        : (long)micros % 1000 == 0 ? (long)micros / 1000
-        : new PreciseTime((long)micros);
+    private static long ConvertTimestampToMicros(long ms)
+    {
+        if (ms is <= -MaxTimestampMs or >= MaxTimestampMs)
+        {
+            throw OutOfRange("timestamp");
+        }
+
+        return ms * 1000;
+    }
+
+    private static object Timestamp(Int128 micros)
+    {
+        if (micros < FirstDay * Day || micros >= LastDay * Day)
+        {
+            throw OutOfRange("timestamp");
+        }
+
+        var (ms, remainder) = Math.DivRem((long)micros, 1000);
+        return remainder == 0 ? ms : new PreciseTime((long)micros);
+    }
 }

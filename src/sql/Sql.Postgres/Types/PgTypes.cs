@@ -59,17 +59,30 @@ internal static class PgTypes
     ];
 
     /// <summary>Finds a type by one of its names in lower case. An underscore before a name means an array.</summary>
-    public static SqlType? Find(string name) => name is ['_', not '_', ..]
-        ? Find(name[1..]) is { } item ? new ArrayType(item) : null
-        : Array.Find(All, entry => entry.Names.Contains(name)).Type;
+    public static SqlType? Find(string name)
+    {
+        if (name is ['_', not '_', ..])
+        {
+            return Find(name[1..]) is { } item ? new ArrayType(item) : null;
+        }
+
+        return Array.Find(All, entry => entry.Names.Contains(name)).Type;
+    }
 
     /// <summary>The name in the catalogue, such as <c>int4</c> or <c>_text</c>.</summary>
-    public static string NameOf(SqlType type) => type is ArrayType array && !IsShownAsJson(array) ? $"_{NameOf(array.Item)}" : NamesOf(type)[0];
+    public static string NameOf(SqlType type) => type switch
+    {
+        ArrayType array when !IsShownAsJson(array) => $"_{NameOf(array.Item)}",
+        _ => NamesOf(type)[0],
+    };
 
     /// <summary>The name in messages, such as <c>integer</c> or <c>text[]</c>.</summary>
-    public static string Display(SqlType? type) => type is null ? "unknown"
-        : type is ArrayType array && !IsShownAsJson(array) ? $"{Display(array.Item)}[]"
-        : NamesOf(type).Take(2).Last();
+    public static string Display(SqlType? type) => type switch
+    {
+        null => "unknown",
+        ArrayType array when !IsShownAsJson(array) => $"{Display(array.Item)}[]",
+        _ => NamesOf(type).Take(2).Last(),
+    };
 
     /// <summary>Whether PostgreSQL has no such type. Its arrays are rectangular, so arrays of arrays are among these.</summary>
     public static bool IsShownAsJson(SqlType type) => type is MapType or StructType or ArrayType { Item: MapType or StructType or ArrayType };
@@ -106,10 +119,14 @@ internal static class PgTypes
     public static bool IsJson(SqlType type) => type == Json || type == Jsonb;
 
     /// <returns>Null unless the type is an array or a vector.</returns>
-    public static SqlType? ItemOf(SqlType? type) => type == Int2Vector ? Smallint
-        : type == OidVector ? Oid
-        : type is Own { TypeName: "anyarray" } ? SqlType.String
-        : (type as ArrayType)?.Item;
+    public static SqlType? ItemOf(SqlType? type) => type switch
+    {
+        ArrayType array => array.Item,
+        Own when type == Int2Vector => Smallint,
+        Own when type == OidVector => Oid,
+        Own { TypeName: "anyarray" } => SqlType.String,
+        _ => null,
+    };
 
     /// <summary>The index of the first item.</summary>
     public static int FirstIndexOf(SqlType? type) => type == Int2Vector || type == OidVector ? 0 : 1;

@@ -8,6 +8,9 @@ namespace Milena.Sql.Postgres.Types;
 /// <summary>Time zones by PostgreSQL's names, and conversions of microseconds between them and UTC.</summary>
 internal static partial class PgZones
 {
+    /// <summary>The limit of <see cref="TimeZoneInfo"/>.</summary>
+    private const int MaxOffsetMinutes = 14 * 60;
+
     /// <summary>Minutes east of UTC. An abbreviation has the same offset all year.</summary>
     public static readonly IReadOnlyDictionary<string, int> Abbreviations =
         ("UTC=0 GMT=0 Z=0 UT=0 WET=0 WEST=60 BST=60 CET=60 CEST=120 EET=120 EEST=180 MSK=180 IST=120 HKT=480 SGT=480 JST=540 KST=540 AEST=600 "
@@ -27,18 +30,12 @@ internal static partial class PgZones
     /// <exception cref="SqlException">There is no such zone.</exception>
     public static string NameOfSetting(string value)
     {
-        const NumberStyles Plain = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint;
-        var east = value.StartsWith("interval", StringComparison.OrdinalIgnoreCase) ? Interval.Parse(value["interval".Length..].Trim(' ', '\''))
-            : decimal.TryParse(value, Plain, CultureInfo.InvariantCulture, out var hours) && Math.Abs(hours) < 24
-                ? new Interval(0, 0, (long)(hours * PgTimes.Hour))
-            : null;
-        if (east is not null)
+        if (TryParseOffset(value) is { } offset)
         {
-            value = east is { Months: 0, Days: 0, Micros: > -PgTimes.Day and < PgTimes.Day } && east.Micros % PgTimes.Minute == 0
-                ? $"<{PgTimeTexts.OfOffset(east.Micros)}>{(east.Micros < 0 ? '+' : '-')}{PgTimeTexts.OfOffset(east.Micros)[1..]}"
-                : throw SqlError.Of(SqlError.InvalidParameterValue, $"the offset of a time zone has only hours and minutes, and not {east}");
+            value = FormatPosixName(offset);
         }
 
+        // Throws for an unknown zone.
         Find(value);
         return value;
     }
@@ -54,7 +51,7 @@ internal static partial class PgZones
             return 0;
         }
 
-        // The clocks of the years that .NET lacks go as in its first and last years.
+        // Instants outside .NET's range of years use the offset at the nearest end of that range.
         var ticks = Math.Clamp(utc, -719_000 * PgTimes.Day, 2_932_000 * PgTimes.Day) * TimeSpan.TicksPerMicrosecond;
         return zone.GetUtcOffset(DateTime.UnixEpoch.AddTicks(ticks)).Ticks / TimeSpan.TicksPerMicrosecond;
     }
@@ -71,14 +68,48 @@ internal static partial class PgZones
 
         var before = OffsetAt(local - PgTimes.Day, zone);
         var after = OffsetAt(local + PgTimes.Day, zone);
-        return local - (before == after || OffsetAt(local - after, zone) == after ? after : before);
+        var isAfterTransition = before == after || OffsetAt(local - after, zone) == after;
+        return isAfterTransition ? local - after : local - before;
+    }
+
+    private static Interval? TryParseOffset(string value)
+    {
+        if (value.StartsWith("interval", StringComparison.OrdinalIgnoreCase))
+        {
+            return Interval.Parse(value["interval".Length..].Trim(' ', '\''));
+        }
+
+        const NumberStyles Styles = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint;
+        if (decimal.TryParse(value, Styles, CultureInfo.InvariantCulture, out var hours) && Math.Abs(hours) < 24)
+        {
+            return new Interval(0, 0, (long)(hours * PgTimes.Hour));
+        }
+
+        return null;
+    }
+
+    /// <summary>Two hours east become <c>&lt;+02&gt;-02</c>, because POSIX counts westward.</summary>
+    private static string FormatPosixName(Interval offset)
+    {
+        var isBelowOneDay = offset is { Months: 0, Days: 0, Micros: > -PgTimes.Day and < PgTimes.Day };
+        if (!isBelowOneDay || offset.Micros % PgTimes.Minute != 0)
+        {
+            throw SqlError.Of(SqlError.InvalidParameterValue, $"the offset of a time zone has only hours and minutes, and not {offset}");
+        }
+
+        var isoOffset = PgTimeTexts.OfOffset(offset.Micros);
+        var posixSign = offset.Micros < 0 ? '+' : '-';
+        return $"<{isoOffset}>{posixSign}{isoOffset[1..]}";
     }
 
     private static TimeZoneInfo? OfAbbreviation(string name) => Abbreviations.TryGetValue(name, out var minutes) ? Fixed(name, minutes) : null;
 
-    private static TimeZoneInfo? Fixed(string name, int minutes) => minutes == 0 ? TimeZoneInfo.Utc
-        : Math.Abs(minutes) <= 14 * 60 ? TimeZoneInfo.CreateCustomTimeZone(name, TimeSpan.FromMinutes(minutes), name, name)
-        : null;
+    private static TimeZoneInfo? Fixed(string name, int minutes) => Math.Abs(minutes) switch
+    {
+        0 => TimeZoneInfo.Utc,
+        <= MaxOffsetMinutes => TimeZoneInfo.CreateCustomTimeZone(name, TimeSpan.FromMinutes(minutes), name, name),
+        _ => null,
+    };
 
     private static TimeZoneInfo? Load(string name)
     {
@@ -89,11 +120,16 @@ internal static partial class PgZones
             return Fixed(name, parts[1].Value == "-" ? minutes : -minutes);
         }
 
+        // WET is also the name of a zone that has summer time.
+        var hasZeroOffset = Abbreviations.TryGetValue(name, out var offset) && offset == 0;
+        if (hasZeroOffset && !name.Equals("WET", StringComparison.OrdinalIgnoreCase))
+        {
+            return TimeZoneInfo.Utc;
+        }
+
         try
         {
-            return Abbreviations.TryGetValue(name, out var offset) && offset == 0 && !name.Equals("WET", StringComparison.OrdinalIgnoreCase)
-                ? TimeZoneInfo.Utc
-                : TimeZones.Find(name);
+            return TimeZones.Find(name);
         }
         catch (FormatException)
         {

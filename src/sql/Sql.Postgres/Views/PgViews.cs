@@ -6,6 +6,7 @@ using Milena.Sql.Functions;
 using Milena.Sql.Parsing;
 using Milena.Sql.Postgres.Analysis;
 using Milena.Sql.Postgres.Functions;
+using Milena.Sql.Postgres.PullQueries;
 using Milena.Sql.PullQueries;
 using Milena.Sql.Views;
 
@@ -16,7 +17,7 @@ internal sealed class PgViews(PgContext context) : IViewDialect
 {
     private const long MsPerHour = 3_600_000;
 
-    /// <summary>More than any two time zones differ, or a day with a change of the clock is long.</summary>
+    /// <summary>An upper bound for the difference between two time zones, and for the length of a day with a DST change.</summary>
     private const long ZoneMs = 26 * MsPerHour;
 
     private static readonly FrozenSet<string> Volatile = ("NOW TRANSACTION_TIMESTAMP STATEMENT_TIMESTAMP CLOCK_TIMESTAMP TIMEOFDAY LOCALTIME "
@@ -34,23 +35,45 @@ internal sealed class PgViews(PgContext context) : IViewDialect
             _ => throw new InvalidOperationException($"{value.GetType()} is no SQL value."),
         };
         ValueCodec.WriteNumber(parts.Length, to);
-        Array.ForEach(parts, part => ValueCodec.WriteNumber(part, to));
+        foreach (var part in parts)
+        {
+            ValueCodec.WriteNumber(part, to);
+        }
     }
 
-    public object Read(ref ReadOnlySpan<byte> from) => ValueCodec.ReadNumber(ref from) == 1
-        ? new PreciseTime(ValueCodec.ReadNumber(ref from))
-        : new Interval((int)ValueCodec.ReadNumber(ref from), (int)ValueCodec.ReadNumber(ref from), ValueCodec.ReadNumber(ref from));
+    public object Read(ref ReadOnlySpan<byte> from)
+    {
+        var partCount = ValueCodec.ReadNumber(ref from);
+        if (partCount == 1)
+        {
+            return new PreciseTime(ValueCodec.ReadNumber(ref from));
+        }
+
+        var months = (int)ValueCodec.ReadNumber(ref from);
+        var days = (int)ValueCodec.ReadNumber(ref from);
+        var micros = ValueCodec.ReadNumber(ref from);
+        return new Interval(months, days, micros);
+    }
 
     public long MillisecondsOf(object time) => time switch
     {
-        PreciseTime fine => (fine.Micros / 1000) + 1,
+        PreciseTime precise => (precise.Micros / 1000) + 1,
         int days => Values.MsOf(days),
         _ => Math.Clamp((long)time, long.MinValue / 2, long.MaxValue / 2),
     };
 
-    public bool IsVolatile(Call call) => Volatile.Contains(call.Name) || call is { Name: "AGE", Arguments.Count: 1 }
-        || (call.Name != "PG_TYPEOF" && PgFunctions.All.Has(call.Name)
-            && Array.Exists(VolatilePrefixes, prefix => call.Name.StartsWith(prefix, StringComparison.Ordinal)));
+    public bool IsVolatile(Call call)
+    {
+        // With one argument, age() counts from the current date.
+        if (Volatile.Contains(call.Name) || call is { Name: "AGE", Arguments.Count: 1 })
+        {
+            return true;
+        }
+
+        return call.Name != "PG_TYPEOF"
+            && PgFunctions.All.Has(call.Name)
+            && Array.Exists(VolatilePrefixes, prefix => call.Name.StartsWith(prefix, StringComparison.Ordinal));
+    }
 
     public bool IsRelativeTime(string text) => text.Trim().ToUpperInvariant() is "NOW" or "TODAY" or "TOMORROW" or "YESTERDAY";
 
@@ -58,36 +81,23 @@ internal sealed class PgViews(PgContext context) : IViewDialect
     {
         var compiler = new PgCompiler(scope, context);
         var zoneMs = context.Session.Zone.HasSameRules(TimeZoneInfo.Utc) ? 0 : ZoneMs;
-        SqlType? TypeOf(Expression value) =>
-            value.All.OfType<Call>().All(call => PgFunctions.All.Has(call.Name)) ? compiler.Compile(value).Type : null;
-        bool IsTime(Expression value) => TypeOf(value) is { } type && PgTypes.IsTimestamp(type);
-        Interval? Constant(Expression value) => TypeOf(value) is not null && compiler.Compile(value) is var compiled
-            && (compiled.IsUntyped || compiled.Type == PgTypes.Interval) && compiler.Cast(compiled, PgTypes.Interval) is { IsConstant: true } span
-                ? span.Evaluate([]) as Interval
-                : null;
-        foreach (var call in expression.All.OfType<Call>()
-            .Where(call => call is { Name: "DATE_BIN" or "DATE_TRUNC", Arguments: [_, var rounded, ..] } && IsTime(rounded)))
+        CheckRoundingCalls(expression, compiler);
+        switch (expression)
         {
-            // A stride or unit that fails for every row fails now.
-            var sample = new Cast(new Literal("2000-01-01"), TypeOf(call.Arguments[1])!);
-            var tried = call with { Arguments = [call.Arguments[0], sample, .. call.Arguments.Skip(2)] };
-            _ = TypeOf(tried) is not null && compiler.Compile(tried) is { IsConstant: true } constant ? constant.Evaluate([]) : null;
+            case Call { Name: "DATE_BIN", Arguments: [var stride, var time, _] } when IsTimestamp(time, compiler):
+                return FindConstantInterval(stride, compiler) is { } size ? (time, LongestMs(size) + zoneMs) : null;
+            case Call { Name: "DATE_TRUNC", Arguments: [Literal { Value: string unit }, var time] } when IsTimestamp(time, compiler):
+                return LongestMs(unit) is { } unitMs ? (time, unitMs + zoneMs) : null;
+            case Call { Name: "GENERATE_SERIES", Arguments: [var first, _, var step] } when IsTimestamp(first, compiler):
+                var isAscending = FindConstantInterval(step, compiler) is { } interval && interval.Span >= 0;
+                return isAscending ? (first, 0) : null;
+            case Cast cast when IsTimestamp(cast.Value, compiler):
+                return FindCastRoundingMs(cast) is { } roundingMs ? (cast.Value, roundingMs + zoneMs) : null;
+            case Binary { Operator: "+" or "-" } shift when IsTimestamp(shift.Left, compiler):
+                return FindIntervalShift(shift, zoneMs, compiler);
+            default:
+                return null;
         }
-
-        return expression switch
-        {
-            Call { Name: "DATE_BIN", Arguments: [var stride, var time, _] } when IsTime(time) && Constant(stride) is { } size =>
-                (time, LongestMs(size) + zoneMs),
-            Call { Name: "DATE_TRUNC", Arguments: [Literal { Value: string unit }, var time] } when IsTime(time) && LongestMs(unit) is { } unitMs =>
-                (time, unitMs + zoneMs),
-            Call { Name: "GENERATE_SERIES", Arguments: [var first, _, var step] } when IsTime(first) && Constant(step) is { Span: var span }
-                && span >= 0 => (first, 0),
-            Cast cast when IsTime(cast.Value) && (cast.Type == SqlType.Date || PgTypes.IsTimestamp(cast.Type)) =>
-                (cast.Value, (cast.Type == SqlType.Date ? Values.MsPerDay : cast.Modifier is null ? 0 : 1000) + zoneMs),
-            Binary { Operator: "+" or "-" } shift when IsTime(shift.Left) && shift.Right is not Literal && Constant(shift.Right) is { } by =>
-                (shift.Left, LongestMs(shift.Operator == "-" ? by : -by) + (by is { Months: 0, Days: 0 } ? 0 : zoneMs)),
-            _ => null,
-        };
     }
 
     public bool IsSet(Call call) => PgFunctions.All.IsTable(call.Name);
@@ -103,11 +113,8 @@ internal sealed class PgViews(PgContext context) : IViewDialect
             "COUNT" => new RunningCount(),
             "MIN" or "BOOL_AND" or "EVERY" or "ANY_VALUE" when IsOrdered(type) => new RunningExtreme(-1, slot),
             "MAX" or "BOOL_OR" when IsOrdered(type) => new RunningExtreme(1, slot),
-            "SUM" or "AVG" when type is not null && PgTypes.IsInteger(type) => new RunningIntegerSum((sum, count) =>
-                isAverage ? PgNumbers.Divide(Decimals.Of((BigInteger)sum, 0), count)
-                : type == SqlType.Bigint ? Decimals.Of((BigInteger)sum, 0)
-                : sum == (long)sum ? (long)sum
-                : throw SqlError.Of(SqlError.NumericValueOutOfRange, "bigint out of range")),
+            "SUM" or "AVG" when type is not null && PgTypes.IsInteger(type) =>
+                new RunningIntegerSum((sum, count) => FinishIntegerSum(sum, count, type, isAverage)),
             "SUM" or "AVG" when type is DecimalType => new RunningNumericSum(isAverage),
             "SUM" or "AVG" when type == SqlType.Double => new RunningFloatSum(isAverage, slot.IsAppendOnly),
             _ => null,
@@ -118,11 +125,112 @@ internal sealed class PgViews(PgContext context) : IViewDialect
         IReadOnlyList<Call> calls, IComparer<object?[]> order, Scope scope, FunctionCatalog functions, Run run) =>
         new PgWindowSteps(order, scope, context, functions, run).Plan(calls);
 
+    private static object FinishIntegerSum(Int128 sum, long count, SqlType type, bool isAverage)
+    {
+        if (isAverage)
+        {
+            return PgNumbers.Divide(Decimals.Of((BigInteger)sum, 0), count);
+        }
+
+        if (type == SqlType.Bigint)
+        {
+            return Decimals.Of((BigInteger)sum, 0);
+        }
+
+        return PgAggregates.NarrowToBigint(sum);
+    }
+
+    /// <returns>Null if the expression calls anything but the functions of <see cref="PgFunctions"/>.</returns>
+    private static SqlType? FindType(Expression value, PgCompiler compiler)
+    {
+        var canCompile = value.All.OfType<Call>().All(call => PgFunctions.All.Has(call.Name));
+        return canCompile ? compiler.Compile(value).Type : null;
+    }
+
+    private static bool IsTimestamp(Expression value, PgCompiler compiler) =>
+        FindType(value, compiler) is { } type && PgTypes.IsTimestamp(type);
+
+    private static Interval? FindConstantInterval(Expression value, PgCompiler compiler)
+    {
+        if (FindType(value, compiler) is null)
+        {
+            return null;
+        }
+
+        var compiled = compiler.Compile(value);
+        if (!compiled.IsUntyped && compiled.Type != PgTypes.Interval)
+        {
+            return null;
+        }
+
+        var interval = compiler.Cast(compiled, PgTypes.Interval);
+        return interval.IsConstant ? interval.Evaluate([]) as Interval : null;
+    }
+
+    /// <summary>Rounds a sample time, so that a stride or unit that would fail for every row fails now.</summary>
+    private static void CheckRoundingCalls(Expression expression, PgCompiler compiler)
+    {
+        foreach (var call in expression.All.OfType<Call>())
+        {
+            if (call is not { Name: "DATE_BIN" or "DATE_TRUNC", Arguments: [var unit, var time, ..] } || !IsTimestamp(time, compiler))
+            {
+                continue;
+            }
+
+            var sample = new Cast(new Literal("2000-01-01"), FindType(time, compiler)!);
+            var sampleCall = call with { Arguments = [unit, sample, .. call.Arguments.Skip(2)] };
+            if (FindType(sampleCall, compiler) is not null && compiler.Compile(sampleCall) is { IsConstant: true } constant)
+            {
+                constant.Evaluate([]);
+            }
+        }
+    }
+
+    /// <returns>How far a cast can round a timestamp down; null if its result is no date or timestamp.</returns>
+    private static long? FindCastRoundingMs(Cast cast)
+    {
+        if (cast.Type == SqlType.Date)
+        {
+            return Values.MsPerDay;
+        }
+
+        if (!PgTypes.IsTimestamp(cast.Type))
+        {
+            return null;
+        }
+
+        return cast.Modifier is null ? 0 : TimeSpan.MillisecondsPerSecond;
+    }
+
+    private static (Expression Time, long EarlierMs)? FindIntervalShift(Binary shift, long zoneMs, PgCompiler compiler)
+    {
+        if (shift.Right is Literal || FindConstantInterval(shift.Right, compiler) is not { } interval)
+        {
+            return null;
+        }
+
+        var subtracted = shift.Operator == "-" ? interval : -interval;
+
+        // Only months and days depend on the time zone.
+        var marginMs = interval is { Months: 0, Days: 0 } ? 0 : zoneMs;
+        return (shift.Left, LongestMs(subtracted) + marginMs);
+    }
+
     private static bool IsOrdered(SqlType? type) => type is not (null or MapType or StructType or ArrayType);
 
     /// <summary>The most that an interval can move a time forward. A month has 28 to 31 days.</summary>
-    private static long LongestMs(Interval span) =>
-        ((((long)span.Months * (span.Months > 0 ? 31 : 28)) + span.Days) * Values.MsPerDay) + (span.Micros / 1000) + (span.Micros % 1000 > 0 ? 1 : 0);
+    private static long LongestMs(Interval span)
+    {
+        var daysPerMonth = span.Months > 0 ? 31 : 28;
+        var days = ((long)span.Months * daysPerMonth) + span.Days;
+        var (timeMs, remainder) = Math.DivRem(span.Micros, 1000);
+        if (remainder > 0)
+        {
+            timeMs++;
+        }
+
+        return (days * Values.MsPerDay) + timeMs;
+    }
 
     private static long? LongestMs(string unit) => Interval.UnitOf(unit) switch
     {
