@@ -13,12 +13,14 @@ namespace Milena.Sql.Server.Postgres;
 /// <summary>The binary forms of values. Those of text types, and of JSON, are their text in UTF-8.</summary>
 internal static class BinaryValues
 {
-    /// <summary>From 1970, where the engine counts from, to 2000, where PostgreSQL does.</summary>
+    /// <summary>The days from the engine's epoch, 1970, to PostgreSQL's epoch, 2000.</summary>
     private const int EpochDays = 10_957;
     private const long MicrosPerDay = 86_400_000_000;
 
     private const byte JsonbVersion = 1;
     private const int Negative = 0x4000;
+    private const byte Ipv4Family = 2;
+    private const byte Ipv6Family = 3;
 
     /// <summary>The decimal digits in one digit of a numeric, whose base is 10,000.</summary>
     private const int Group = 4;
@@ -27,7 +29,7 @@ internal static class BinaryValues
 
     public static Action<object> WriterOf(Output output, SqlType type, PgContext context) => PgTypes.NameOf(type) switch
     {
-        "bool" => value => output.Byte((byte)((bool)value ? 1 : 0)),
+        "bool" => value => output.Byte(Convert.ToByte((bool)value)),
         "int2" => value => output.Int16(Convert.ToInt16(value, Plain)),
         "int4" => value => output.Int32(Convert.ToInt32(value, Plain)),
         "int8" => value => output.Int64(Convert.ToInt64(value, Plain)),
@@ -70,8 +72,9 @@ internal static class BinaryValues
             ("time", 8) when BinaryPrimitives.ReadInt64BigEndian(bytes) is >= 0 and <= MicrosPerDay and var micros => PgTimes.Time(micros),
             ("timestamp" or "timestamptz", 8) => PgTimes.Timestamp(Shifted(BinaryPrimitives.ReadInt64BigEndian(bytes), EpochDays * MicrosPerDay)),
             ("interval", 16) => new Interval(
-                BinaryPrimitives.ReadInt32BigEndian(bytes[12..]), BinaryPrimitives.ReadInt32BigEndian(bytes[8..]),
-                BinaryPrimitives.ReadInt64BigEndian(bytes)),
+                Months: BinaryPrimitives.ReadInt32BigEndian(bytes[12..]),
+                Days: BinaryPrimitives.ReadInt32BigEndian(bytes[8..]),
+                Micros: BinaryPrimitives.ReadInt64BigEndian(bytes)),
             ("jsonb", > 0) when bytes[0] == JsonbVersion => PgText.ParseConstant(Message.Decode(bytes[1..]), type, context),
             ("text" or "varchar" or "bpchar" or "name" or "char" or "json", _) => PgText.ParseConstant(Message.Decode(bytes), type, context),
             (['_', ..], >= 12) when type is ArrayType array => ReadArray(new Message('\0', value), array, context),
@@ -83,11 +86,20 @@ internal static class BinaryValues
         SqlError.Of(States.InvalidBinary, $"incorrect binary data format for type {PgTypes.Display(type)}");
 
     /// <summary>The ends of the range stand for infinity, and stay.</summary>
-    private static T Shifted<T>(T value, T by)
+    private static T Shifted<T>(T value, T offset)
         where T : System.Numerics.IBinaryInteger<T>, System.Numerics.IMinMaxValue<T> =>
-        value == T.MaxValue || value == T.MinValue ? value : checked(value + by);
+        value == T.MaxValue || value == T.MinValue ? value : checked(value + offset);
 
-    /// <remarks>Dimensions, whether it has nulls, the items' type, length and first index of each dimension, and the items.</remarks>
+    /// <remarks>
+    /// <code>
+    /// int32  number of dimensions; 0 for an empty array
+    /// int32  1 if an item is null
+    /// int32  OID of the items' type
+    /// int32  length       (per dimension)
+    /// int32  first index  (per dimension)
+    /// ...    items
+    /// </code>
+    /// </remarks>
     private static Action<object> ArrayWriterOf(Output output, SqlType item, int firstIndex, PgContext context)
     {
         var oid = PgOids.Of(item).Oid;
@@ -95,7 +107,9 @@ internal static class BinaryValues
         return value =>
         {
             var items = (IList)value;
-            output.Int32(items.Count > 0 ? 1 : 0).Int32(items.Contains(null) ? 1 : 0).Int32(oid);
+            var dimensions = items.Count > 0 ? 1 : 0;
+            var nullFlag = items.Contains(null) ? 1 : 0;
+            output.Int32(dimensions).Int32(nullFlag).Int32(oid);
             if (items.Count > 0)
             {
                 output.Int32(items.Count).Int32(firstIndex);
@@ -110,8 +124,17 @@ internal static class BinaryValues
 
     private static List<object?> ReadArray(Message bytes, ArrayType type, PgContext context)
     {
-        var (dimensions, _, oid) = (bytes.Int32(), bytes.Int32(), bytes.Int32());
-        var (count, firstIndex) = dimensions == 0 ? (0, 1) : (bytes.Int32(), bytes.Int32());
+        var dimensions = bytes.Int32();
+        _ = bytes.Int32(); // The null flag is redundant.
+        var oid = bytes.Int32();
+        var count = 0;
+        var firstIndex = 1;
+        if (dimensions != 0)
+        {
+            count = bytes.Int32();
+            firstIndex = bytes.Int32();
+        }
+
         if (dimensions is not (0 or 1) || firstIndex != 1)
         {
             throw SqlError.Of(SqlError.FeatureNotSupported, "arrays must have one dimension, and begin at the index 1");
@@ -131,21 +154,47 @@ internal static class BinaryValues
         return items;
     }
 
-    /// <remarks>The family (2 for IPv4, 3 for IPv6), the bits of the mask, whether it is a <c>cidr</c>, the length, and the address.</remarks>
-    private static void WriteInet(Output output, byte[] address) =>
-        output.Byte((byte)(address.Length == 4 ? 2 : 3)).Byte((byte)(8 * address.Length)).Byte(0).Byte((byte)address.Length).Bytes(address);
+    /// <remarks>
+    /// <code>
+    /// byte  address family
+    /// byte  bits of the mask
+    /// byte  1 for a cidr
+    /// byte  length of the address
+    /// ...   address
+    /// </code>
+    /// </remarks>
+    private static void WriteInet(Output output, byte[] address)
+    {
+        var family = address.Length == 4 ? Ipv4Family : Ipv6Family;
+        var maskBits = (byte)(8 * address.Length);
+        output.Byte(family).Byte(maskBits).Byte(0).Byte((byte)address.Length).Bytes(address);
+    }
 
-    /// <remarks>The number of digits, the power of the first, the sign, the decimal digits behind the point, and the digits.</remarks>
+    /// <remarks>
+    /// <code>
+    /// int16  number of digits, in base 10,000
+    /// int16  weight: the power of the first digit
+    /// int16  sign
+    /// int16  scale: the decimal digits after the point
+    /// int16  each digit
+    /// </code>
+    /// </remarks>
     private static void WriteNumeric(Output output, string text)
     {
-        var (whole, fraction) = text.TrimStart('-').Split('.') is [var before, var after] ? (before, after) : (text.TrimStart('-'), "");
+        var parts = text.TrimStart('-').Split('.');
+        var whole = parts[0];
+        var fraction = parts.Length > 1 ? parts[1] : "";
         var wholeGroups = (whole.Length + Group - 1) / Group;
-        var all = whole.PadLeft(wholeGroups * Group, '0') + fraction.PadRight((fraction.Length + Group - 1) / Group * Group, '0');
-        var groups = all.Chunk(Group).Select(digits => int.Parse(digits, Plain)).ToArray();
-        var rest = groups.AsSpan().TrimStart(0);
-        var digits = rest.TrimEnd(0);
-        output.Int16(digits.Length).Int16(digits.IsEmpty ? 0 : wholeGroups - 1 - (groups.Length - rest.Length));
-        output.Int16(text.StartsWith('-') && !digits.IsEmpty ? Negative : 0).Int16(fraction.Length);
+        var fractionGroups = (fraction.Length + Group - 1) / Group;
+        var padded = whole.PadLeft(wholeGroups * Group, '0') + fraction.PadRight(fractionGroups * Group, '0');
+        var groups = padded.Chunk(Group).Select(group => int.Parse(group, Plain)).ToArray();
+
+        var withoutLeadingZeros = groups.AsSpan().TrimStart(0);
+        var leadingZeros = groups.Length - withoutLeadingZeros.Length;
+        var digits = withoutLeadingZeros.TrimEnd(0);
+        var weight = digits.IsEmpty ? 0 : wholeGroups - 1 - leadingZeros;
+        var sign = text.StartsWith('-') && !digits.IsEmpty ? Negative : 0;
+        output.Int16(digits.Length).Int16(weight).Int16(sign).Int16(fraction.Length);
         foreach (var digit in digits)
         {
             output.Int16(digit);
@@ -169,10 +218,13 @@ internal static class BinaryValues
         var fraction = new StringBuilder();
         for (var power = Math.Max((int)weight, 0); power >= 0 || fraction.Length < scale; power--)
         {
-            (power >= 0 ? whole : fraction).Append(Plain, $"{digits.ElementAtOrDefault(weight - power):0000}");
+            var target = power >= 0 ? whole : fraction;
+            target.Append(Plain, $"{digits.ElementAtOrDefault(weight - power):0000}");
         }
 
         var number = whole.ToString().TrimStart('0').PadLeft(1, '0');
-        return $"{(sign == Negative ? "-" : "")}{number}{(scale > 0 ? "." : "")}{fraction.ToString(0, scale)}";
+        var minus = sign == Negative ? "-" : "";
+        var point = scale > 0 ? "." : "";
+        return $"{minus}{number}{point}{fraction.ToString(0, scale)}";
     }
 }

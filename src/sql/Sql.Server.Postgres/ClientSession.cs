@@ -9,13 +9,14 @@ using Milena.Sql.Server.Running;
 namespace Milena.Sql.Server.Postgres;
 
 /// <summary>What a connection keeps between statements: settings, prepared statements, portals, and its transaction.</summary>
-/// <remarks>A transaction only holds back inserted rows and settings. Its queries see no snapshot.</remarks>
+/// <remarks>A transaction only buffers inserted rows and changed settings. Its queries see no snapshot.</remarks>
 internal sealed class ClientSession : IPgSession, IAsyncDisposable
 {
     private const int MaxPortals = 100;
     private const int MaxStatements = 10_000;
     private const int MaxSavepoints = 10_000;
     private const int MaxSavepointName = 1000;
+    private const int MaxConcurrentInserts = 1000;
 
     /// <summary>The limit for the rows that a transaction holds back, and for the texts of all prepared statements.</summary>
     private const int MaxBytes = 64 << 20;
@@ -41,7 +42,8 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         User = user;
         Memory = new MemoryAccount(memory, "The transaction");
         Database = startup.GetValueOrDefault("database") is { Length: > 0 } database ? database : user;
-        _settings = _committed = SessionSettings.Of(user, startup);
+        _settings = SessionSettings.Of(user, startup);
+        _committed = _settings;
         Zone = PgZones.Find(_settings[SessionSettings.TimeZone]!);
         Styles = _settings.Styles;
     }
@@ -102,7 +104,11 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
                 Zone = PgZones.Find(zone);
             }
 
-            Styles = ReferenceEquals(value.Current, _settings.Current) ? Styles : value.Styles;
+            if (!ReferenceEquals(value.Current, _settings.Current))
+            {
+                Styles = value.Styles;
+            }
+
             _settings = value;
         }
     }
@@ -122,7 +128,13 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     }
 
     /// <summary>Called when a client sends the first message after ReadyForQuery.</summary>
-    public void Wake() => TransactionStart = IsInBlock ? TransactionStart : DateTimeOffset.UtcNow;
+    public void Wake()
+    {
+        if (!IsInBlock)
+        {
+            TransactionStart = DateTimeOffset.UtcNow;
+        }
+    }
 
     public Prepared StatementOf(string name) =>
         _statements.GetValueOrDefault(name) ?? throw SqlError.Of(States.UnknownStatement, $"prepared statement \"{name}\" does not exist");
@@ -148,11 +160,14 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     /// <param name="name">Null for all that have a name.</param>
     public void Deallocate(string? name)
     {
-        foreach (var text in name is null ? _statements.Keys.Where(known => known.Length > 0).ToList() : [name])
+        var names = name is null ? _statements.Keys.Where(key => key.Length > 0).ToList() : [name];
+        foreach (var statementName in names)
         {
-            var length = _statements.Remove(text, out var statement) ? statement.Length : 0;
-            _statementBytes -= length;
-            statement?.Memory?.Dispose();
+            if (_statements.Remove(statementName, out var statement))
+            {
+                _statementBytes -= statement.Length;
+                statement.Memory?.Dispose();
+            }
         }
     }
 
@@ -167,18 +182,28 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
             await CloseAsync(name);
         }
 
-        return _portals.ContainsKey(name) ? throw SqlError.Of(States.DuplicateCursor, $"cursor \"{name}\" already exists")
-            : _portals.Count >= MaxPortals && name.Length > 0
-                ? throw SqlError.Of(SqlError.ProgramLimitExceeded, $"a session may have {MaxPortals} open cursors")
-            : _portals[name] = await OpenAsync(name, open);
+        if (_portals.ContainsKey(name))
+        {
+            throw SqlError.Of(States.DuplicateCursor, $"cursor \"{name}\" already exists");
+        }
+
+        if (_portals.Count >= MaxPortals && name.Length > 0)
+        {
+            throw SqlError.Of(SqlError.ProgramLimitExceeded, $"a session may have {MaxPortals} open cursors");
+        }
+
+        var portal = await OpenAsync(name, open);
+        _portals[name] = portal;
+        return portal;
     }
 
     /// <param name="name">Null for all.</param>
     public async Task CloseAsync(string? name)
     {
-        foreach (var text in name is null ? _portals.Keys.ToList() : [name])
+        var names = name is null ? _portals.Keys.ToList() : [name];
+        foreach (var portalName in names)
         {
-            if (_portals.Remove(text, out var portal))
+            if (_portals.Remove(portalName, out var portal))
             {
                 await portal.DisposeAsync();
             }
@@ -212,14 +237,19 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     public bool HasRowsFor(Select select)
     {
         var topics = _rows.Select(row => row.Topic).ToHashSet();
-        return topics.Count > 0 && Node.Engine.Catalog.Sources.Values.Where(source => topics.Contains(source.Topic))
-            .SelectMany(source => new[] { source.Name, PgNames.Shown(source.Name) })
-            .Concat(topics)
-            .Intersect(select.Relations.Select(relation => relation.Name))
-            .Any();
+        if (topics.Count == 0)
+        {
+            return false;
+        }
+
+        var sourceNames = Node.Engine.Catalog.Sources.Values
+            .Where(source => topics.Contains(source.Topic))
+            .SelectMany(source => new[] { source.Name, PgNames.Shown(source.Name) });
+        var queriedNames = select.Relations.Select(relation => relation.Name);
+        return sourceNames.Concat(topics).Intersect(queriedNames).Any();
     }
 
-    /// <summary>Writes the rows that are held back. If one is refused, others may be written all the same.</summary>
+    /// <summary>Writes the buffered rows. This is not atomic: if one is rejected, others may still be written.</summary>
     public async Task WriteRowsAsync(CancellationToken closing)
     {
         try
@@ -229,38 +259,47 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
                 Rights.Reauthorize(Security.Operation.Write, topic);
             }
 
-            foreach (var some in _rows.Chunk(1000))
+            foreach (var batch in _rows.Chunk(MaxConcurrentInserts))
             {
-                await Task.WhenAll(some.Select(row => Node.InsertAsync(row, closing)));
+                await Task.WhenAll(batch.Select(row => Node.InsertAsync(row, closing)));
             }
         }
         finally
         {
-            Forget(kept: 0);
+            Forget(keepCount: 0);
         }
     }
 
     /// <summary>Ends the transaction. If its rows cannot be written, it is rolled back.</summary>
     public async Task FinishAsync(bool commits, CancellationToken closing)
     {
-        var isKept = false;
+        var isCommitted = false;
         try
         {
-            await (commits ? WriteRowsAsync(closing) : Task.CompletedTask);
-            isKept = commits;
+            if (commits)
+            {
+                await WriteRowsAsync(closing);
+                isCommitted = true;
+            }
         }
         finally
         {
-            Forget(kept: 0);
+            Forget(keepCount: 0);
             _savepoints.Clear();
             IsInBlock = false;
             HasFailed = false;
             TransactionStart = DateTimeOffset.UtcNow;
-            Settings = _committed = (isKept ? _settings : _committed).AfterTransaction();
+            var survivingSettings = isCommitted ? _settings : _committed;
+            _committed = survivingSettings.AfterTransaction();
+            Settings = _committed;
             foreach (var (name, portal) in _portals.ToList())
             {
-                portal.IsCommitted |= isKept && portal.IsHeld;
-                await (portal.IsCommitted ? Task.CompletedTask : CloseAsync(name));
+                // A cursor WITH HOLD stays open once the transaction that declared it has committed.
+                portal.IsCommitted |= isCommitted && portal.IsHeld;
+                if (!portal.IsCommitted)
+                {
+                    await CloseAsync(name);
+                }
             }
         }
     }
@@ -268,10 +307,11 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
     /// <summary>Ends the transaction, and begins another with the same modes.</summary>
     public async Task ChainAsync(bool commits, CancellationToken closing)
     {
-        var ended = _settings;
+        var previousSettings = _settings;
         await FinishAsync(commits, closing);
         IsInBlock = true;
-        Array.ForEach([SessionSettings.ReadOnly, SessionSettings.Isolation], mode => Change(mode, ended[mode], isLocal: true));
+        Change(SessionSettings.ReadOnly, previousSettings[SessionSettings.ReadOnly], isLocal: true);
+        Change(SessionSettings.Isolation, previousSettings[SessionSettings.Isolation], isLocal: true);
     }
 
     /// <summary>Called after an error.</summary>
@@ -281,25 +321,35 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
         return IsInBlock ? Task.CompletedTask : FinishAsync(commits: false, CancellationToken.None);
     }
 
-    public void Save(string name) => _savepoints.Add(
-        _savepoints.Count < MaxSavepoints && name.Length <= MaxSavepointName
-            ? (name, _rows.Count, _settings)
-            : throw SqlError.Of(
-                SqlError.ProgramLimitExceeded, $"a transaction may have {MaxSavepoints} savepoints, with names of {MaxSavepointName} characters"));
+    public void Save(string name)
+    {
+        if (_savepoints.Count >= MaxSavepoints || name.Length > MaxSavepointName)
+        {
+            throw SqlError.Of(
+                SqlError.ProgramLimitExceeded, $"a transaction may have {MaxSavepoints} savepoints, with names of {MaxSavepointName} characters");
+        }
+
+        _savepoints.Add((name, _rows.Count, _settings));
+    }
 
     /// <summary>Drops the savepoints after this one. With a rollback, this one stays.</summary>
     public void Leave(string savepoint, bool rollsBack)
     {
-        var index = _savepoints.FindLastIndex(entry => entry.Name == savepoint) is >= 0 and var found
-            ? found
-            : throw SqlError.Of(States.UnknownSavepoint, $"savepoint \"{savepoint}\" does not exist");
+        var index = _savepoints.FindLastIndex(entry => entry.Name == savepoint);
+        if (index < 0)
+        {
+            throw SqlError.Of(States.UnknownSavepoint, $"savepoint \"{savepoint}\" does not exist");
+        }
+
         if (rollsBack)
         {
             Forget(_savepoints[index].Rows);
-            (Settings, HasFailed) = (_savepoints[index++].Settings, false);
+            Settings = _savepoints[index].Settings;
+            HasFailed = false;
         }
 
-        _savepoints.RemoveRange(index, _savepoints.Count - index);
+        var firstDropped = rollsBack ? index + 1 : index;
+        _savepoints.RemoveRange(firstDropped, _savepoints.Count - firstDropped);
     }
 
     public async ValueTask DisposeAsync()
@@ -331,12 +381,12 @@ internal sealed class ClientSession : IPgSession, IAsyncDisposable
 
     private static long SizeOf(InsertedRecord row) => (long)(row.Key?.Length ?? 0) + (row.Value?.Length ?? 0) + RowOverhead;
 
-    private void Forget(int kept)
+    private void Forget(int keepCount)
     {
-        var bytes = _rows.Skip(kept).Sum(SizeOf);
+        var bytes = _rows.Skip(keepCount).Sum(SizeOf);
         Memory.Add(-bytes);
         _rowBytes -= bytes;
-        _rows.RemoveRange(kept, _rows.Count - kept);
+        _rows.RemoveRange(keepCount, _rows.Count - keepCount);
         _rows.TrimExcess();
     }
 }

@@ -13,7 +13,7 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Postgres;
 
-/// <summary>The life of one connection: TLS, startup message, login, and the reason for its end. <see cref="Conversation"/> is in between.</summary>
+/// <summary>Handles one connection's TLS, startup, authentication and termination. <see cref="Conversation"/> serves its queries.</summary>
 internal sealed class Connection(PostgresListener listener, Socket socket, int id)
 {
     private const int CancelRequest = 80877102;
@@ -56,14 +56,7 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         }
         catch (Exception e) when (e is FatalException or SqlException or ApiException or OperationCanceledException)
         {
-            await SendFatalErrorAsync(e switch
-            {
-                FatalException fatal => fatal,
-                SqlException wrong => new FatalException(States.Of(wrong)!, e.Message),
-                ApiException => new FatalException(States.CannotConnectNow, "the database system is starting up"),
-                _ when _hasExpired => Lapse,
-                _ => new FatalException(States.Shutdown, stopping.IsCancellationRequested ? "the node is stopping" : "the connection is closed"),
-            });
+            await SendFatalErrorAsync(ToFatalError(e, stopping.IsCancellationRequested));
         }
         catch (Exception e) when (e is IOException or SocketException or AuthenticationException)
         {
@@ -78,7 +71,17 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
 
     /// <summary>An <c>inet</c> has no zone, which follows the percent sign of an IPv6 address.</summary>
     private static EndpointInfo? InfoOf(EndPoint? endpoint) =>
-        endpoint is IPEndPoint known ? new EndpointInfo(HttpAccess.HostOf(known.Address).Split('%')[0], known.Port) : null;
+        endpoint is IPEndPoint ipEndpoint ? new EndpointInfo(HttpAccess.HostOf(ipEndpoint.Address).Split('%')[0], ipEndpoint.Port) : null;
+
+    private FatalException ToFatalError(Exception error, bool isStopping) => error switch
+    {
+        FatalException fatal => fatal,
+        SqlException sqlError => new FatalException(States.Of(sqlError)!, error.Message),
+        ApiException => new FatalException(States.CannotConnectNow, "the database system is starting up"),
+        _ when _hasExpired => Lapse,
+        _ when isStopping => new FatalException(States.Shutdown, "the node is stopping"),
+        _ => new FatalException(States.Shutdown, "the connection is closed"),
+    };
 
     private async Task ServeAsync(CancellationTokenSource closing)
     {
@@ -90,29 +93,35 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
             return;
         }
 
-        if (startup.GetValueOrDefault("user") is not { Length: > 0 } name)
+        if (startup.GetValueOrDefault("user") is not { Length: > 0 } user)
         {
             throw new FatalException(States.InvalidAuthorization, "the connection names no user; give one, as with psql -U");
         }
 
-        var user = name;
         var certificate = (_stream as SslStream)?.RemoteCertificate as X509Certificate2;
-        var login = listener.Logins is { } logins ? await Login.QueryAsync(logins, user, certificate, host, _stream, _output!, token) : null;
+        Login? login = null;
+        if (listener.Logins is { } logins)
+        {
+            login = await Login.QueryAsync(logins, user, certificate, host, _stream, _output!, token);
+        }
+
         closing.CancelAfter(Timeout.InfiniteTimeSpan);
         var node = await listener.NodeAsync(token);
-        var rights = new UserPermissions(
-            login is null ? null : login.Caller with { Audit = listener.Security.Audit, Request = ("SQL.postgres", null) });
+        var caller = login is null ? null : login.Caller with { Audit = listener.Security.Audit, Request = ("SQL.postgres", null) };
+        var rights = new UserPermissions(caller);
         await using var session = new ClientSession(node, rights, id, login?.Caller.Principal.Name ?? user, startup, node.Options.Memory)
         {
             ClientEndpoint = InfoOf(socket.RemoteEndPoint),
             ServerEndpoint = InfoOf(socket.LocalEndPoint),
         };
+
+        // AuthenticationOk, and the BackendKeyData with which the client can cancel a statement.
         _output!.Begin('R').Int32(0).End();
         _output.Begin('K').Int32(id).Int32(_secret).End();
 
         var pipe = new Pipe(new PipeOptions(useSynchronizationContext: false));
         _conversation = new Conversation(session, listener.SamplerOf(node), _output, CheckLoginAsync, listener.Log);
-        Task[] watching = [ReceiveAsync(pipe.Writer, closing), WatchLoginAsync(login, closing)];
+        Task[] backgroundTasks = [ReceiveAsync(pipe.Writer, closing), WatchLoginAsync(login, closing)];
         try
         {
             await _conversation.RunAsync(pipe.Reader.AsStream(), token);
@@ -120,7 +129,7 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
         finally
         {
             await closing.CancelAsync();
-            await Task.WhenAll(watching).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.WhenAll(backgroundTasks).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await pipe.Reader.CompleteAsync();
         }
 
@@ -138,7 +147,7 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
     /// <returns>Its parameters; null for a request to cancel.</returns>
     private async Task<Dictionary<string, string>?> StartAsync(string host, CancellationToken cancellation)
     {
-        var asked = new HashSet<int>();
+        var encryptionRequests = new HashSet<int>();
         while (true)
         {
             _output = new Output(_stream, cancellation);
@@ -147,23 +156,27 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
             if (code == CancelRequest)
             {
                 // Most clients send it without TLS, even if their connection has TLS.
-                listener.Cancel(message.Int32(), message.Int32());
+                var processId = message.Int32();
+                var secret = message.Int32();
+                listener.Cancel(processId, secret);
                 return null;
             }
 
-            if (code is not (TlsRequest or GssRequest) || !asked.Add(code))
+            if (code is not (TlsRequest or GssRequest) || encryptionRequests.Contains(code))
             {
                 return ParametersOf(message, code);
             }
 
+            encryptionRequests.Add(code);
             var tls = code == TlsRequest ? listener.Security.Tls : null;
-            await _stream.WriteAsync(new[] { (byte)(tls is null ? 'N' : 'S') }, cancellation);
+            var response = tls is null ? 'N' : 'S';
+            await _stream.WriteAsync(new[] { (byte)response }, cancellation);
             if (tls is not null)
             {
-                var secured = new SslStream(_stream);
-                _stream = secured;
+                var tlsStream = new SslStream(_stream);
+                _stream = tlsStream;
                 _output = null;
-                await secured.AuthenticateAsServerAsync(tls(host), cancellation);
+                await tlsStream.AuthenticateAsServerAsync(tls(host), cancellation);
             }
         }
     }
@@ -250,10 +263,10 @@ internal sealed class Connection(PostgresListener listener, Socket socket, int i
             return;
         }
 
-        using var limit = new CancellationTokenSource(FatalErrorTimeout);
-        var last = new Output(_stream, limit.Token);
-        last.Report("FATAL", reason.State, reason.Message, reason.Hint);
+        using var timeout = new CancellationTokenSource(FatalErrorTimeout);
+        var finalOutput = new Output(_stream, timeout.Token);
+        finalOutput.Report("FATAL", reason.State, reason.Message, reason.Hint);
         // The client may be gone already.
-        await last.FlushAsync().AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await finalOutput.FlushAsync().AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 }

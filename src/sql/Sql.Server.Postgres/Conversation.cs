@@ -37,7 +37,7 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         }
     }
 
-    /// <summary>Ends when the client says so.</summary>
+    /// <summary>Runs until the client sends Terminate.</summary>
     /// <exception cref="FatalException">The client has broken the protocol, or its login is no longer accepted.</exception>
     public async Task RunAsync(Stream input, CancellationToken closing)
     {
@@ -46,7 +46,7 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         {
             using var budget = StatementBudget.Begin(session.Node.Options.Memory, session.Memory, closing);
             using var message = await Message.ReadAsync(input, PostgresListener.Limits.MaxBodyBytes, closing);
-            if (message.Type == 'X')
+            if (message.Type == Frontend.Terminate)
             {
                 return;
             }
@@ -64,13 +64,17 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
                 session.Wake();
             }
 
-            _skips &= message.Type != 'S';
+            if (message.Type == Frontend.Sync)
+            {
+                _skips = false;
+            }
+
             if (_skips)
             {
                 continue;
             }
 
-            var isLast = message.Type is 'Q' or 'S' or 'F';
+            var endsQueryCycle = message.Type is Frontend.Query or Frontend.Sync or Frontend.FunctionCall;
             try
             {
                 _offset = null;
@@ -79,15 +83,15 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
             catch (Exception e) when (e is not FatalException && output.IsIntact && !closing.IsCancellationRequested)
             {
                 Report(e);
-                _skips = !isLast;
+                _skips = !endsQueryCycle;
                 await session.FailAsync();
             }
 
-            if (isLast)
+            if (endsQueryCycle)
             {
                 await ReadyAsync();
             }
-            else if (message.Type == 'H' || _skips || output.IsFull)
+            else if (message.Type == Frontend.Flush || _skips || output.IsFull)
             {
                 await output.FlushAsync();
             }
@@ -96,17 +100,18 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
 
     private Task RespondAsync(Message message, CancellationToken closing) => message.Type switch
     {
-        not ('d' or 'f') when message.Rejection is { } rejection => throw rejection,
-        'Q' => QueryAsync(message.Text(), closing),
-        'P' => CancelableAsync(token => ParseAsync(message, token), closing),
-        'B' => CancelableAsync(token => BindAsync(message, token), closing),
-        'D' => DescribeAsync(message),
-        'E' => CancelableAsync(token => ExecuteAsync(session.PortalOf(message.Text()), message.Int32(), token, closing), closing),
-        'C' => CloseAsync(message),
-        'S' => session.IsInBlock ? Task.CompletedTask : session.FinishAsync(commits: true, closing),
-        'F' => throw SqlError.Of(SqlError.FeatureNotSupported, "function calls of the fast path are not supported"),
-        // Flush, and what a client still sends for a COPY FROM that was refused.
-        'H' or 'd' or 'c' or 'f' => Task.CompletedTask,
+        not (Frontend.CopyData or Frontend.CopyFail) when message.Rejection is { } rejection => throw rejection,
+        Frontend.Query => QueryAsync(message.Text(), closing),
+        Frontend.Parse => CancelableAsync(token => ParseAsync(message, token), closing),
+        Frontend.Bind => CancelableAsync(token => BindAsync(message, token), closing),
+        Frontend.Describe => DescribeAsync(message),
+        Frontend.Execute => CancelableAsync(token => ExecuteAsync(session.PortalOf(message.Text()), message.Int32(), token, closing), closing),
+        Frontend.Close => CloseAsync(message),
+        Frontend.Sync => session.IsInBlock ? Task.CompletedTask : session.FinishAsync(commits: true, closing),
+        Frontend.FunctionCall => throw SqlError.Of(SqlError.FeatureNotSupported, "function calls of the fast path are not supported"),
+        Frontend.Flush => Task.CompletedTask,
+        // A client may still send these for a COPY FROM that was refused.
+        Frontend.CopyData or Frontend.CopyDone or Frontend.CopyFail => Task.CompletedTask,
         _ => throw new FatalException(States.ProtocolViolation, $"invalid frontend message type {(int)message.Type}"),
     };
 
@@ -125,26 +130,29 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         {
             _offset = offset;
             var execution = new Execution(session, _planner, output, closing) { IsInScript = statements.Count > 1 };
-            await CancelableAsync(
-                async token =>
-                {
-                    var portal = await session.AddAsync("", () => _planner.BindAsync(statement, Arguments.None, formats: null, token));
-                    if (portal.Rows is { } rows)
-                    {
-                        RowMessages.Describe(output, rows.Columns, portal.Formats);
-                    }
-
-                    var tag = await execution.RunAsync(portal, maxRows: 0, token);
-                    // The last statement is complete only when the rows of all are written.
-                    if (index == statements.Count - 1 && !session.IsInBlock)
-                    {
-                        await session.FinishAsync(commits: true, closing);
-                    }
-
-                    Complete(tag);
-                },
-                closing);
+            var isLast = index == statements.Count - 1;
+            await CancelableAsync(token => RunSimpleStatementAsync(statement, execution, isLast, token, closing), closing);
         }
+    }
+
+    private async Task RunSimpleStatementAsync(
+        PgStatement statement, Execution execution, bool isLast, CancellationToken cancellation, CancellationToken closing)
+    {
+        var portal = await session.AddAsync("", () => _planner.BindAsync(statement, Arguments.None, formats: null, cancellation));
+        if (portal.Rows is { } rows)
+        {
+            RowMessages.Describe(output, rows.Columns, portal.Formats);
+        }
+
+        var tag = await execution.RunAsync(portal, maxRows: 0, cancellation);
+
+        // The last statement is complete only when the rows of all are written.
+        if (isLast && !session.IsInBlock)
+        {
+            await session.FinishAsync(commits: true, closing);
+        }
+
+        Complete(tag);
     }
 
     /// <returns>At least one statement, each with its place in the text.</returns>
@@ -153,18 +161,18 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         var statements = new List<(PgStatement, int)>();
         var end = 0;
         _offset = 0;
-        foreach (var item in PgParser.Split(text))
+        foreach (var sql in PgParser.Split(text))
         {
-            var start = Math.Max(end, text.IndexOf(item, end, StringComparison.Ordinal));
+            var start = Math.Max(end, text.IndexOf(sql, end, StringComparison.Ordinal));
             _offset = start;
-            end = start + item.Length;
-            // Other statements may hold records or passwords.
-            if (item.StartsWith("SELECT", StringComparison.OrdinalIgnoreCase) || item.StartsWith("WITH", StringComparison.OrdinalIgnoreCase))
+            end = start + sql.Length;
+            // Log only queries, because other statements may hold records or passwords.
+            if (sql.StartsWith("SELECT", StringComparison.OrdinalIgnoreCase) || sql.StartsWith("WITH", StringComparison.OrdinalIgnoreCase))
             {
-                PostgresListener.Note(log, session.ProcessId, item);
+                PostgresListener.Note(log, session.ProcessId, sql);
             }
 
-            statements.Add((StatementReader.Read(item), start));
+            statements.Add((StatementReader.Read(sql), start));
         }
 
         return statements.Count > 0 ? statements : [(new PgStatement.Empty(), 0)];
@@ -174,67 +182,118 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
     {
         var name = message.Text();
         var text = message.Text();
-        var types = message.List(message.Int32).Select(oid => oid is 0 or UnknownOid
-            ? null
-            : PgOids.TypeOf(oid) ?? throw SqlError.Of(SqlError.UndefinedObject, $"type with OID {(uint)oid} is not supported")).ToList();
+        var types = message.List(message.Int32).Select(ResolveParameterType).ToList();
         if (name.Length == 0)
         {
             session.Deallocate(name);
         }
 
-        if (Read(text) is not [var (only, _)])
+        if (Read(text) is not [var (statement, _)])
         {
             throw SqlError.Of(SqlError.SyntaxError, "a prepared statement holds one statement; prepare each by itself");
         }
 
-        var statement = only;
         session.Add(name, await _planner.PrepareAsync(statement, types, name.Length + text.Length, cancellation));
-        output.Send('1');
+        output.Send(Backend.ParseComplete);
+    }
+
+    /// <returns>Null if the client leaves the type to be inferred.</returns>
+    private static Types.SqlType? ResolveParameterType(int oid)
+    {
+        if (oid is 0 or UnknownOid)
+        {
+            return null;
+        }
+
+        return PgOids.TypeOf(oid) ?? throw SqlError.Of(SqlError.UndefinedObject, $"type with OID {(uint)oid} is not supported");
     }
 
     private async Task BindAsync(Message message, CancellationToken cancellation)
     {
         var name = message.Text();
         var prepared = session.StatementOf(message.Text());
-        var given = message.List(message.Count);
-        var bytes = message.List(message.Value);
-        var formats = message.List(message.Count);
-        if (bytes.Length != prepared.Types.Count)
+        var parameterFormats = message.List(message.Count);
+        var encodedValues = message.List(message.Value);
+        var resultFormats = message.List(message.Count);
+        if (encodedValues.Length != prepared.Types.Count)
         {
             throw SqlError.Of(
-                States.ProtocolViolation, $"the statement has {prepared.Types.Count} parameters, and Bind brings values for {bytes.Length}");
+                States.ProtocolViolation, $"the statement has {prepared.Types.Count} parameters, and Bind brings values for {encodedValues.Length}");
         }
 
-        if (!Fit(given, bytes.Length))
+        if (!AreFormatsValid(parameterFormats, encodedValues.Length))
         {
             throw SqlError.Of(States.ProtocolViolation, "bind message has invalid parameter formats");
         }
 
-        // A binary item of an array has at least four bytes, and becomes an object in a list.
-        StatementBudget.Step(
-            bytes.Zip(prepared.Types, (value, type) => Sizes.Token + (type is Types.ArrayType ? 8L * (value?.Length ?? 0) : 0)).Sum());
+        StatementBudget.Step(encodedValues.Zip(prepared.Types, EstimateDecodedSize).Sum());
         var context = _planner.ContextOf(parameters: null, cancellation);
-        var values = bytes.Select((value, index) => value is not { } some ? null
-            : Portal.IsBinary(given, index) ? BinaryValues.Read(some, prepared.Types[index], context)
-            : PgText.ParseConstant(Message.Decode(some.Span), prepared.Types[index], context)).ToList();
+        var values = encodedValues.Select(DecodeParameter).ToList();
         var portal = await session.AddAsync(
-            name, () => _planner.BindAsync(prepared.Statement, new Arguments(prepared.Types, values), formats, cancellation));
-        // The client may read the rows by the description that it got earlier. Active Record matches on this text, and prepares again.
-        var error = portal.Rows?.Columns is not { } columns ? null
-            : prepared.Columns?.Select(IdentityOf).SequenceEqual(columns.Select(IdentityOf)) != true
-                ? SqlError.Of(SqlError.FeatureNotSupported, "cached plan must not change result type")
-            : Fit(formats, columns.Count) ? null
-            : SqlError.Of(States.ProtocolViolation, "bind message has invalid result formats");
-        if (error is not null)
+            name, () => _planner.BindAsync(prepared.Statement, new Arguments(prepared.Types, values), resultFormats, cancellation));
+        if (FindResultMismatch(prepared, portal, resultFormats) is { } error)
         {
             await session.CloseAsync(name);
             throw error;
         }
 
-        output.Send('2');
+        output.Send(Backend.BindComplete);
 
-        static (string, int) IdentityOf(Running.ResultColumn column) => (column.Name, PgOids.Of(column.Type).Oid);
-        static bool Fit(ushort[] formats, int values) => (formats.Length <= 1 || formats.Length == values) && formats.All(format => format <= 1);
+        object? DecodeParameter(ReadOnlyMemory<byte>? encoded, int index)
+        {
+            if (encoded is not { } bytes)
+            {
+                return null;
+            }
+
+            if (Portal.IsBinary(parameterFormats, index))
+            {
+                return BinaryValues.Read(bytes, prepared.Types[index], context);
+            }
+
+            return PgText.ParseConstant(Message.Decode(bytes.Span), prepared.Types[index], context);
+        }
+    }
+
+    private static long EstimateDecodedSize(ReadOnlyMemory<byte>? encoded, Types.SqlType type)
+    {
+        if (type is Types.ArrayType && encoded is { } bytes)
+        {
+            // A binary item of an array has at least four bytes, and becomes an object in a list.
+            return Sizes.Token + (8L * bytes.Length);
+        }
+
+        return Sizes.Token;
+    }
+
+    private static SqlException? FindResultMismatch(Prepared prepared, Portal portal, ushort[] resultFormats)
+    {
+        if (portal.Rows?.Columns is not { } columns)
+        {
+            return null;
+        }
+
+        // The client may read the rows by the description that it got earlier. Active Record matches on this text, and prepares again.
+        if (prepared.Columns is null || !prepared.Columns.Select(GetNameAndOid).SequenceEqual(columns.Select(GetNameAndOid)))
+        {
+            return SqlError.Of(SqlError.FeatureNotSupported, "cached plan must not change result type");
+        }
+
+        if (!AreFormatsValid(resultFormats, columns.Count))
+        {
+            return SqlError.Of(States.ProtocolViolation, "bind message has invalid result formats");
+        }
+
+        return null;
+
+        static (string, int) GetNameAndOid(Running.ResultColumn column) => (column.Name, PgOids.Of(column.Type).Oid);
+    }
+
+    /// <summary>Bind has no format code, one for all values, or one for each. 0 means text, and 1 binary.</summary>
+    private static bool AreFormatsValid(ushort[] formats, int valueCount)
+    {
+        var hasValidCount = formats.Length <= 1 || formats.Length == valueCount;
+        return hasValidCount && formats.All(format => format <= 1);
     }
 
     private Task DescribeAsync(Message message)
@@ -242,7 +301,7 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         if (IsOfStatement(message))
         {
             var prepared = session.StatementOf(message.Text());
-            output.Begin('t').Int16(prepared.Types.Count);
+            output.Begin(Backend.ParameterDescription).Int16(prepared.Types.Count);
             foreach (var type in prepared.Types)
             {
                 output.Int32(PgOids.Of(type).Oid);
@@ -274,7 +333,7 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
             await session.CloseAsync(message.Text());
         }
 
-        output.Send('3');
+        output.Send(Backend.CloseComplete);
     }
 
     private static bool IsOfStatement(Message message) => message.Letter() switch
@@ -287,17 +346,21 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
     /// <param name="tag">As <see cref="Execution.RunAsync"/> returns it.</param>
     private void Complete(string? tag)
     {
-        if (tag is { Length: > 0 })
+        switch (tag)
         {
-            output.Begin('C').Text(tag).End();
-        }
-        else
-        {
-            output.Send(tag is null ? 's' : 'I');
+            case null:
+                output.Send(Backend.PortalSuspended);
+                break;
+            case "":
+                output.Send(Backend.EmptyQueryResponse);
+                break;
+            default:
+                output.Begin(Backend.CommandComplete).Text(tag).End();
+                break;
         }
     }
 
-    /// <summary>Runs work that a request to cancel and <c>statement_timeout</c> end.</summary>
+    /// <summary>Runs work that is canceled by a CancelRequest or by <c>statement_timeout</c>.</summary>
     private async Task CancelableAsync(Func<CancellationToken, Task> work, CancellationToken closing)
     {
         using var running = CancellationTokenSource.CreateLinkedTokenSource(closing);
@@ -323,10 +386,11 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
         }
         catch (OperationCanceledException) when (!closing.IsCancellationRequested)
         {
-            var isLate = running.IsCancellationRequested && !_isCanceled;
+            var hasTimedOut = running.IsCancellationRequested && !_isCanceled;
 
             // One SQLSTATE stands for both causes, so applications on psycopg and other drivers tell them apart by this text.
-            throw SqlError.Of(States.Canceled, $"canceling statement due to {(isLate ? "statement timeout" : "user request")}");
+            var cause = hasTimedOut ? "statement timeout" : "user request";
+            throw SqlError.Of(States.Canceled, $"canceling statement due to {cause}");
         }
         finally
         {
@@ -349,18 +413,67 @@ internal sealed class Conversation(ClientSession session, TopicSampler sampler, 
 
         var message = Api.SqlRoutes.ErrorOf(error)?.Message ?? error.Message;
         PostgresListener.Note(log, session.ProcessId, $"error {state}");
-        output.Report("ERROR", state, message, position: (error as SqlException)?.Position + _offset);
+        int? position = null;
+        if (error is SqlException { Position: { } positionInStatement } && _offset is { } offset)
+        {
+            position = offset + positionInStatement;
+        }
+
+        output.Report("ERROR", state, message, position: position);
     }
 
     private ValueTask ReadyAsync()
     {
-        foreach (var name in SessionSettings.Reported.Where(name => _reported.GetValueOrDefault(name) != session.Setting(name)))
+        foreach (var name in SessionSettings.Reported)
         {
-            output.Begin('S').Text(name).Text((_reported[name] = session.Setting(name))!).End();
+            var value = session.Setting(name);
+            if (_reported.GetValueOrDefault(name) != value)
+            {
+                _reported[name] = value;
+                output.Begin(Backend.ParameterStatus).Text(name).Text(value!).End();
+            }
         }
 
-        output.Begin('Z').Byte((byte)(session.HasFailed ? 'E' : session.IsInBlock ? 'T' : 'I')).End();
+        var transactionStatus = session switch
+        {
+            { HasFailed: true } => 'E',
+            { IsInBlock: true } => 'T',
+            _ => 'I',
+        };
+        output.Begin(Backend.ReadyForQuery).Byte((byte)transactionStatus).End();
         _isIdle = true;
         return output.FlushAsync();
+    }
+
+    /// <summary>The types of the client's messages.</summary>
+    private static class Frontend
+    {
+        public const char Bind = 'B';
+        public const char Close = 'C';
+        public const char CopyData = 'd';
+        public const char CopyDone = 'c';
+        public const char CopyFail = 'f';
+        public const char Describe = 'D';
+        public const char Execute = 'E';
+        public const char Flush = 'H';
+        public const char FunctionCall = 'F';
+        public const char Parse = 'P';
+        public const char Query = 'Q';
+        public const char Sync = 'S';
+        public const char Terminate = 'X';
+    }
+
+    /// <summary>The types of the server's messages.</summary>
+    private static class Backend
+    {
+        public const char BindComplete = '2';
+        public const char CloseComplete = '3';
+        public const char CommandComplete = 'C';
+        public const char EmptyQueryResponse = 'I';
+        public const char ParameterDescription = 't';
+        public const char ParameterStatus = 'S';
+        public const char ParseComplete = '1';
+        public const char PortalSuspended = 's';
+        public const char ReadyForQuery = 'Z';
     }
 }

@@ -9,8 +9,8 @@ using Milena.Streams;
 
 namespace Milena.Sql.Postgres.Views;
 
-/// <summary>Plans window functions for views. The functions of pull queries compute them, on the rows that a change reaches.</summary>
-/// <remarks>A running total continues from the value of the row before, so it reaches back no further than to its peers.</remarks>
+/// <summary>Plans window functions for views. They reuse the functions of pull queries, on the rows that a change affects.</summary>
+/// <remarks>A running total continues from the previous row's value, so it reads no earlier rows than its peers.</remarks>
 internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgContext context, FunctionCatalog functions, Run run)
 {
     private static readonly RowReach<object?[]> All = (_, _, _) => true;
@@ -21,7 +21,7 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
     private RowReach<object?[]> Peers => (row, other, _) => order.Compare(row, other) == 0;
 
     public IEnumerable<WindowStep> Plan(IReadOnlyList<Call> calls) => calls.Index().GroupBy(call => IsRunning(call.Item))
-        .Select(same => same.Key ? Running([.. same]) : Framed([.. same]));
+        .Select(group => group.Key ? Running([.. group]) : Framed([.. group]));
 
     private static RowReach<object?[]>? Any(IEnumerable<RowReach<object?[]>?> reaches) => reaches.OfType<RowReach<object?[]>>().ToList() switch
     {
@@ -33,18 +33,35 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
 
     private static Expression Sum(Expression left, Expression right) => new Call("COALESCE", [new Binary("+", left, right), left, right]);
 
-    private bool IsRunning(Call call) => call.Name is "ROW_NUMBER" or "RANK" or "DENSE_RANK"
-        || (call.Over!.Frame is null or { Start.Kind: BoundKind.UnboundedPreceding, End.Kind: BoundKind.CurrentRow }
-            && call.Name is "COUNT" or "SUM" or "AVG" or "MIN" or "MAX" or "FIRST_VALUE"
-            && (call.Name != "AVG" || _compiler.Compile(call.Arguments[0]).Type != PgTypes.Real));
+    private bool IsRunning(Call call)
+    {
+        if (call.Name is "ROW_NUMBER" or "RANK" or "DENSE_RANK")
+        {
+            return true;
+        }
+
+        var isCumulativeFrame = call.Over!.Frame is null or { Start.Kind: BoundKind.UnboundedPreceding, End.Kind: BoundKind.CurrentRow };
+        if (!isCumulativeFrame)
+        {
+            return false;
+        }
+
+        return call.Name switch
+        {
+            "COUNT" or "SUM" or "MIN" or "MAX" or "FIRST_VALUE" => true,
+            // The average of reals adds doubles, so it cannot be derived from their SUM, which rounds to a real.
+            "AVG" => _compiler.Compile(call.Arguments[0]).Type != PgTypes.Real,
+            _ => false,
+        };
+    }
 
     private WindowFunction Compile(Call call) => WindowFunctions.Of(call, scope, context, functions, run);
 
     private WindowStep Framed(List<(int Index, Call Call)> calls)
     {
         var compiled = calls.ConvertAll(call => Compile(call.Call));
-        var preceding = Any(calls.Select(call => Reach(call.Call, -1)));
-        var following = Any(calls.Select(call => Reach(call.Call, 1)));
+        var preceding = Any(calls.Select(call => Reach(call.Call, direction: -1)));
+        var following = Any(calls.Select(call => Reach(call.Call, direction: 1)));
         var window = new RowWindow<object?[], object?[]>(order, (rows, _) => Evaluate(compiled, rows))
         {
             Preceding = preceding,
@@ -60,54 +77,100 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
         List<Call> totals =
         [
             new Call("ROW_NUMBER", []) { Over = calls[0].Call.Over! with { Frame = null } },
-            .. calls.SelectMany(call =>
-                call.Call.Name == "AVG" ? [call.Call with { Name = "SUM" }, call.Call with { Name = "COUNT" }] : new[] { call.Call }),
+            .. calls.SelectMany(call => SplitIntoTotals(call.Call)),
         ];
         var compiled = totals.ConvertAll(Compile);
-        var continues = totals.Zip(compiled, (call, function) => Continuation(call, function.Type)).ToList();
-        var columns = new Scope([.. compiled.Select((function, index) => new ScopeColumn(null, $"{index}", function.Type))]);
-        var results = new List<Compiled>();
-        var next = 1;
-        foreach (var (_, call) in calls)
-        {
-            Expression total = new ColumnReference(null, $"{next++}");
-            total = call.Name != "AVG" ? total
-                : new Binary("/", new Cast(total, Compile(call).Type), new Call("NULLIF", [new ColumnReference(null, $"{next++}"), new Literal(0)]));
-            results.Add(new PgCompiler(columns, context).Compile(total));
-        }
-
-        var window = new RowWindow<object?[], object?[]>(order, (rows, previous) => Evaluate(compiled, rows).ConvertAll(value => previous is null
-            ? value
-            : [.. continues.Select((resume, index) => resume.Evaluate([previous[totals[index].Name == "RANK" ? 0 : index], value[index]]))]))
+        var continuations = totals.Zip(compiled, (call, function) => Continuation(call, function.Type)).ToList();
+        var results = CompileResults(calls.Select(call => call.Call), compiled);
+        var needsPeers = calls.Exists(call => DependsOnPeers(call.Call));
+        var window = new RowWindow<object?[], object?[]>(order, EvaluateTotals)
         {
             IsCumulative = true,
-            Following = calls.TrueForAll(call => call.Call.Name == "ROW_NUMBER" || (call.Call.Over!.Frame?.Unit == FrameUnit.Rows
-                && call.Call.Name is not ("RANK" or "DENSE_RANK"))) ? null : Peers,
+            Following = needsPeers ? Peers : null,
         };
         return new WindowStep(
             [.. calls.Select(call => (call.Index, Compile(call.Call).Type))],
             window,
             value => [.. results.Select(result => RowValue.Evaluate(result, value))],
-            ReadsAll: window.Following is not null && calls[0].Call.Over!.OrderBy.Count == 0);
+            ReadsAll: needsPeers && calls[0].Call.Over!.OrderBy.Count == 0);
+
+        List<object?[]> EvaluateTotals(IReadOnlyList<object?[]> rows, object?[]? previous)
+        {
+            var values = Evaluate(compiled, rows);
+            return previous is null ? values : values.ConvertAll(value => ContinueTotals(previous, value));
+        }
+
+        object?[] ContinueTotals(object?[] previous, object?[] own)
+        {
+            var combined = new object?[continuations.Count];
+            for (var i = 0; i < combined.Length; i++)
+            {
+                // A rank continues from the number of earlier rows, which is the first total.
+                var previousTotal = totals[i].Name == "RANK" ? previous[0] : previous[i];
+                combined[i] = continuations[i].Evaluate([previousTotal, own[i]]);
+            }
+
+            return combined;
+        }
     }
 
-    /// <summary>Combines the total before some rows with their own. A rank continues from the number of rows before.</summary>
-    private Compiled Continuation(Call call, SqlType type) =>
-        new PgCompiler(new Scope([new(null, Before.Name, type), new(null, Own.Name, type)]), context).Compile(call.Name switch
+    private static Call[] SplitIntoTotals(Call call) =>
+        call.Name == "AVG" ? [call with { Name = "SUM" }, call with { Name = "COUNT" }] : [call];
+
+    private static bool DependsOnPeers(Call call) => call.Name switch
+    {
+        "ROW_NUMBER" => false,
+        "RANK" or "DENSE_RANK" => true,
+        _ => call.Over!.Frame?.Unit != FrameUnit.Rows,
+    };
+
+    /// <summary>Compiles the result of each call as an expression of the totals, which are named by their indexes.</summary>
+    private List<Compiled> CompileResults(IEnumerable<Call> calls, List<WindowFunction> totals)
+    {
+        var columns = new Scope([.. totals.Select((function, index) => new ScopeColumn(null, $"{index}", function.Type))]);
+        var results = new List<Compiled>();
+        var nextTotal = 1;
+        foreach (var call in calls)
+        {
+            Expression result = new ColumnReference(null, $"{nextTotal}");
+            nextTotal++;
+            if (call.Name == "AVG")
+            {
+                var sum = new Cast(result, Compile(call).Type);
+                var count = new ColumnReference(null, $"{nextTotal}");
+                nextTotal++;
+                result = new Binary("/", sum, new Call("NULLIF", [count, new Literal(0)]));
+            }
+
+            results.Add(new PgCompiler(columns, context).Compile(result));
+        }
+
+        return results;
+    }
+
+    /// <summary>Combines the total of all earlier rows with the total of the recomputed rows.</summary>
+    private Compiled Continuation(Call call, SqlType type)
+    {
+        var operands = new Scope([new(null, Before.Name, type), new(null, Own.Name, type)]);
+        var combination = call.Name switch
         {
             "MIN" => new Call("LEAST", [Before, Own]),
             "MAX" => new Call("GREATEST", [Before, Own]),
             "FIRST_VALUE" => Before,
             _ => Sum(Before, Own),
-        });
+        };
+        return new PgCompiler(operands, context).Compile(combination);
+    }
 
+    /// <summary>Which rows on one side of a row its result depends on; null for none.</summary>
     /// <param name="direction">-1 for earlier rows, 1 for later ones.</param>
     private RowReach<object?[]>? Reach(Call call, int direction)
     {
         if (call.Name is "LAG" or "LEAD")
         {
             var steps = call.Arguments.Count > 1 ? RowsOf(call.Arguments[1]) : 1;
-            return steps is null ? All : Within(steps.Value * direction * (call.Name == "LAG" ? -1 : 1));
+            var callDirection = call.Name == "LAG" ? -1 : 1;
+            return steps is null ? All : Within(steps.Value * direction * callDirection);
         }
 
         if (call.Name is "PERCENT_RANK" or "CUME_DIST" or "NTILE")
@@ -117,12 +180,20 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
 
         var frame = call.Over!.Frame ?? new Frame(FrameUnit.Range, new(BoundKind.UnboundedPreceding, null), new(BoundKind.CurrentRow, null));
         var bound = direction < 0 ? frame.Start : frame.End;
-        var reaches = bound.Kind == (direction < 0 ? BoundKind.Preceding : BoundKind.Following);
+        if (bound.Kind is BoundKind.UnboundedPreceding or BoundKind.UnboundedFollowing)
+        {
+            return All;
+        }
+
+        var outwardKind = direction < 0 ? BoundKind.Preceding : BoundKind.Following;
+        if (bound.Kind != outwardKind)
+        {
+            return frame.Unit == FrameUnit.Rows ? null : Peers;
+        }
+
         return frame.Unit switch
         {
-            _ when bound.Kind is BoundKind.UnboundedPreceding or BoundKind.UnboundedFollowing => All,
-            FrameUnit.Rows => !reaches ? null : RowsOf(bound.Offset!) is { } rows ? Within(rows) : All,
-            _ when !reaches => Peers,
+            FrameUnit.Rows when RowsOf(bound.Offset!) is { } rows => Within(rows),
             FrameUnit.Range => InRange(new WindowFrame(call.Over, _compiler), direction),
             _ => All,
         };
@@ -130,27 +201,35 @@ internal sealed class PgWindowSteps(IComparer<object?[]> order, Scope scope, PgC
 
     private static RowReach<object?[]>? Within(long rows) => rows > 0 ? (_, _, distance) => distance <= rows : null;
 
-    /// <summary>Asks the frame about a partition of just the two rows.</summary>
-    private static RowReach<object?[]> InRange(WindowFrame frame, int direction) => direction < 0
-        ? (row, other, _) => frame.Of(new WindowPartition([other, row], [0, 1, 2]), 1).Start == 0
-        : (row, other, _) => frame.Of(new WindowPartition([row, other], [0, 1, 2]), 0).End == 2;
+    /// <summary>Tests whether a row's frame contains another row, by evaluating it on a partition of only these two.</summary>
+    private static RowReach<object?[]> InRange(WindowFrame frame, int direction)
+    {
+        if (direction < 0)
+        {
+            return (row, other, _) => frame.Of(new WindowPartition([other, row], [0, 1, 2]), 1).Start == 0;
+        }
+
+        return (row, other, _) => frame.Of(new WindowPartition([row, other], [0, 1, 2]), 0).End == 2;
+    }
 
     /// <returns>Null unless the value is a constant.</returns>
-    private long? RowsOf(Expression value) => _compiler.Assign(_compiler.Compile(value), SqlType.Bigint) is { IsConstant: true } rows
-        ? rows.Evaluate([]) as long?
-        : null;
+    private long? RowsOf(Expression value)
+    {
+        var rows = _compiler.Assign(_compiler.Compile(value), SqlType.Bigint);
+        return rows.IsConstant ? rows.Evaluate([]) as long? : null;
+    }
 
     private List<object?[]> Evaluate(List<WindowFunction> compiled, IReadOnlyList<object?[]> rows)
     {
-        bool StartsPeers(int index) => index == 0 || order.Compare(rows[index - 1], rows[index]) != 0;
-        int[] starts = [.. Enumerable.Range(0, rows.Count).Where(StartsPeers), rows.Count];
+        bool IsPeerGroupStart(int index) => index == 0 || order.Compare(rows[index - 1], rows[index]) != 0;
+        int[] starts = [.. Enumerable.Range(0, rows.Count).Where(IsPeerGroupStart), rows.Count];
         var partition = new WindowPartition([.. rows], starts);
         var values = partition.Rows.ConvertAll(_ => new object?[compiled.Count]);
         foreach (var (column, function) in compiled.Index())
         {
-            using var ofState = run.Hold();
-            using var ofArguments = run.Hold();
-            var valueAt = function.Begin(partition, ofState, ofArguments);
+            using var stateMemory = run.Hold();
+            using var argumentMemory = run.Hold();
+            var valueAt = function.Begin(partition, stateMemory, argumentMemory);
             for (var index = 0; index < rows.Count; index++)
             {
                 values[index][column] = valueAt(index);

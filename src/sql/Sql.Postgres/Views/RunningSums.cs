@@ -17,26 +17,35 @@ internal sealed class RunningNumericSum(bool isAverage) : RunningAggregate
             return;
         }
 
-        var parts = (List<object?>)(cell.Value ??= new List<object?>());
+        cell.Value ??= new List<object?>();
+        var parts = (List<object?>)cell.Value;
         var scale = PgNumbers.ScaleOf(value);
-        if (parts.Find(part => (int)((object?[])part!)[Scale]! == scale) is not object?[] same)
+        if (parts.Find(part => (int)((object?[])part!)[Scale]! == scale) is not object?[] subtotal)
         {
-            parts.Add(same = [scale, 0L, 0m]);
+            subtotal = [scale, 0L, 0m];
+            parts.Add(subtotal);
         }
 
-        same[Sum] = PgNumbers.Add(same[Sum]!, count == 1 ? value : PgNumbers.Multiply(value, (decimal)count));
-        same[Count] = (long)same[Count]! + count;
+        var addend = count == 1 ? value : PgNumbers.Multiply(value, (decimal)count);
+        subtotal[Sum] = PgNumbers.Add(subtotal[Sum]!, addend);
+        subtotal[Count] = (long)subtotal[Count]! + count;
         cell.Count += count;
-        if (same[Count] is 0L)
+        if (subtotal[Count] is 0L)
         {
-            parts.Remove(same);
+            parts.Remove(subtotal);
         }
     }
 
     public override object? Result(in AggregateCell cell, GroupValues? values)
     {
-        var sum = cell.Count == 0 ? null : ((List<object?>)cell.Value!).Select(part => ((object?[])part!)[Sum]!).Aggregate(PgNumbers.Add);
-        return isAverage && sum is not null ? PgNumbers.Divide(sum, cell.Count) : sum;
+        if (cell.Count == 0)
+        {
+            return null;
+        }
+
+        var parts = (List<object?>)cell.Value!;
+        var sum = parts.Select(part => ((object?[])part!)[Sum]!).Aggregate(PgNumbers.Add);
+        return isAverage ? PgNumbers.Divide(sum, cell.Count) : sum;
     }
 }
 
@@ -46,8 +55,10 @@ internal sealed class RunningFloatSum(bool isAverage, bool isAppendOnly) : Runni
 {
     private const int FractionBits = 52, ExponentBias = 1075;
 
-    /// <summary>The exact state: the sum is the first times two to the power of the second.</summary>
-    /// <remarks>Three counts of values that are not finite follow.</remarks>
+    // The exact state is an array. The sum of the finite values is significand × 2^exponent.
+    //   0     significand, as the bytes of a BigInteger
+    //   1     exponent
+    //   2..4  counts of NaN, +Infinity and -Infinity
     private const int Digits = 0, Exponent = 1, NotFinite = 2;
 
     private static readonly double[] Special = [double.NaN, double.PositiveInfinity, double.NegativeInfinity];
@@ -66,37 +77,64 @@ internal sealed class RunningFloatSum(bool isAverage, bool isAppendOnly) : Runni
             return;
         }
 
-        var state = (object?[])(cell.Value ??= new object?[] { Array.Empty<byte>(), 0, 0L, 0L, 0L });
-        if (Array.IndexOf(Special, value) is >= 0 and var kind)
+        cell.Value ??= new object?[] { Array.Empty<byte>(), 0, 0L, 0L, 0L };
+        var state = (object?[])cell.Value;
+        var kind = Array.IndexOf(Special, value);
+        if (kind >= 0)
         {
             state[NotFinite + kind] = (long)state[NotFinite + kind]! + count;
         }
         else if (value != 0)
         {
-            var bits = BitConverter.DoubleToInt64Bits(Math.Abs(value));
-            var biased = (int)(bits >> FractionBits);
-            var digits = (bits & ((1L << FractionBits) - 1)) | (biased == 0 ? 0 : 1L << FractionBits);
-            var exponent = Math.Max(biased, 1) - ExponentBias;
-            var known = (int)state[Exponent]!;
-            var lowest = Math.Min(exponent, known);
-            var sum = (new BigInteger((byte[])state[Digits]!) << (known - lowest))
-                + (((BigInteger)digits * Math.Sign(value) * count) << (exponent - lowest));
-            (state[Digits], state[Exponent]) = (sum.ToByteArray(), lowest);
+            AddExactly(state, value, count);
         }
     }
 
-    public override object? Result(in AggregateCell cell, GroupValues? values) =>
-        cell.Count == 0 ? null : (cell.Value as double? ?? Rounded((object?[])cell.Value!)) / (isAverage ? cell.Count : 1);
+    public override object? Result(in AggregateCell cell, GroupValues? values)
+    {
+        if (cell.Count == 0)
+        {
+            return null;
+        }
+
+        var sum = cell.Value as double? ?? Rounded((object?[])cell.Value!);
+        return isAverage ? sum / cell.Count : sum;
+    }
+
+    private static void AddExactly(object?[] state, double value, long count)
+    {
+        var bits = BitConverter.DoubleToInt64Bits(Math.Abs(value));
+        var biasedExponent = (int)(bits >> FractionBits);
+        var significand = bits & ((1L << FractionBits) - 1);
+        if (biasedExponent != 0)
+        {
+            // Every double but a subnormal one has an implicit leading 1.
+            significand |= 1L << FractionBits;
+        }
+
+        var exponent = Math.Max(biasedExponent, 1) - ExponentBias;
+        var sumExponent = (int)state[Exponent]!;
+        var commonExponent = Math.Min(exponent, sumExponent);
+        var sum = new BigInteger((byte[])state[Digits]!) << (sumExponent - commonExponent);
+        var addend = ((BigInteger)significand * Math.Sign(value) * count) << (exponent - commonExponent);
+        state[Digits] = (sum + addend).ToByteArray();
+        state[Exponent] = commonExponent;
+    }
 
     private static double Rounded(object?[] state)
     {
         const int KeptBits = 62;
         var sum = new BigInteger((byte[])state[Digits]!);
-        var size = BigInteger.Abs(sum);
-        var dropped = (int)Math.Max(0, size.GetBitLength() - KeptBits);
-        // The lowest kept bit remembers the dropped ones, so that the conversion rounds as if it had them all.
-        var kept = (long)(size >> dropped) | (dropped > 0 && BigInteger.TrailingZeroCount(size) < dropped ? 1L : 0);
-        var finite = Math.ScaleB(sum.Sign * (double)kept, (int)state[Exponent]! + dropped);
+        var magnitude = BigInteger.Abs(sum);
+        var droppedBits = (int)Math.Max(0, magnitude.GetBitLength() - KeptBits);
+        var kept = (long)(magnitude >> droppedBits);
+        if (droppedBits > 0 && BigInteger.TrailingZeroCount(magnitude) < droppedBits)
+        {
+            // A sticky bit stands for the dropped bits, so that the conversion rounds as if it had them all.
+            kept |= 1;
+        }
+
+        var finite = Math.ScaleB(sum.Sign * (double)kept, (int)state[Exponent]! + droppedBits);
         return Special.Where((_, kind) => state[NotFinite + kind] is not 0L).Aggregate(finite, (total, value) => total + value);
     }
 }

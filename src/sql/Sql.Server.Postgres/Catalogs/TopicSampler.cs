@@ -32,9 +32,9 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
     public async Task<IReadOnlyCollection<string>> ListAsync(CancellationToken cancellation)
     {
         var names = (await client.Admin.ListTopicsAsync(cancellation: cancellation)).Select(topic => topic.Name).ToHashSet();
-        foreach (var gone in _samples.Where(sample => !names.Contains(sample.Key)))
+        foreach (var deleted in _samples.Where(sample => !names.Contains(sample.Key)))
         {
-            _samples.TryRemove(gone);
+            _samples.TryRemove(deleted);
         }
 
         return names;
@@ -48,37 +48,41 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
         IReadOnlyCollection<string> topics, Func<string, bool> mayRead, CancellationToken cancellation)
     {
         var guesses = new Dictionary<string, TopicGuess>();
-        var due = new Dictionary<string, (Sample Sample, TopicDescription Topic)>();
+        var topicsToSample = new Dictionary<string, (Sample Sample, TopicDescription Topic)>();
         if (topics.Count == 0)
         {
             return guesses;
         }
 
         var found = await client.Admin.DescribeTopicsAsync(topics, cancellation: cancellation);
-        if (found.Errors.Values.FirstOrDefault(error => error.Code is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.InvalidTopicException))
-            is { } failure)
+        var failure = found.Errors.Values.FirstOrDefault(
+            error => error.Code is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.InvalidTopicException));
+        if (failure is not null)
         {
             throw failure;
         }
 
         foreach (var (name, topic) in found.Values.Where(pair => !pair.Value.IsInternal))
         {
-            // A topic that was deleted and created again has another id, and starts with a new guess.
-            var sample = mayRead(name)
-                ? _samples.AddOrUpdate(name, _ => new Sample(topic.Id), (_, known) => known.Id == topic.Id ? known : new Sample(topic.Id))
-                : null;
-            guesses[name] = sample?.Guess ?? new TopicGuess();
-            if (sample is not null && (topics.Count == 1 || sample.Ends.IsEmpty || TimeProvider.System.GetElapsedTime(sample.Taken) > ListAge))
+            if (!mayRead(name))
             {
-                due[name] = (sample, topic);
+                guesses[name] = new TopicGuess();
+                continue;
+            }
+
+            var sample = GetOrCreateSample(name, topic.Id);
+            guesses[name] = sample.Guess;
+            if (topics.Count == 1 || IsStale(sample))
+            {
+                topicsToSample[name] = (sample, topic);
             }
         }
 
-        using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        limit.CancelAfter(Timeout);
+        using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        timeout.CancelAfter(Timeout);
         try
         {
-            await SampleAsync(due, limit.Token);
+            await SampleAsync(topicsToSample, timeout.Token);
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
@@ -88,10 +92,16 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
         return guesses;
     }
 
-    private async Task SampleAsync(Dictionary<string, (Sample Sample, TopicDescription Topic)> due, CancellationToken cancellation)
+    private static bool IsStale(Sample sample) => sample.Ends.IsEmpty || TimeProvider.System.GetElapsedTime(sample.Taken) > ListAge;
+
+    /// <summary>A topic that was deleted and created again has another ID, and starts with a new guess.</summary>
+    private Sample GetOrCreateSample(string topic, Guid id) =>
+        _samples.AddOrUpdate(topic, _ => new Sample(id), (_, existing) => existing.Id == id ? existing : new Sample(id));
+
+    private async Task SampleAsync(Dictionary<string, (Sample Sample, TopicDescription Topic)> topics, CancellationToken cancellation)
     {
         // A partition without a leader is left out, so that one such topic does not hide the columns of all others.
-        var partitions = due.Values.SelectMany(entry => entry.Topic.Partitions.Where(partition => partition.Leader is not null)
+        var partitions = topics.Values.SelectMany(entry => entry.Topic.Partitions.Where(partition => partition.Leader is not null)
             .Select(partition => new TopicPartition(entry.Topic.Name, partition.Partition))).ToList();
         if (partitions.Count == 0)
         {
@@ -100,21 +110,28 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
 
         var starts = await OffsetsAsync(partitions, OffsetSpec.Earliest, cancellation);
         var ends = await OffsetsAsync(partitions, OffsetSpec.Latest, cancellation);
-        var unread = partitions.Where(partition => starts.ContainsKey(partition) && ends.ContainsKey(partition))
+        var allUnread = partitions.Where(partition => starts.ContainsKey(partition) && ends.ContainsKey(partition))
             .Select(partition => (
                 Partition: partition,
-                Start: Math.Max(starts[partition], due[partition.Topic].Sample.Ends.GetValueOrDefault(partition.Partition)),
+                Start: Math.Max(starts[partition], topics[partition.Topic].Sample.Ends.GetValueOrDefault(partition.Partition)),
                 End: ends[partition]))
-            .Where(span => span.Start < span.End)
+            .Where(span => span.Start < span.End);
+        var unread = allUnread
             .GroupBy(span => span.Partition.Topic)
             .SelectMany(topic => topic.OrderBy(span => span.Partition.Partition).Take(MaxPartitions))
             .ToList();
         var payloads = new Payloads(schemas);
-        void Learn(ConsumedRecord<byte[], byte[]> record) => due[record.Topic].Sample.Guess.Learn(record.Stored(), payloads);
-        await ReadAsync(unread.Select(span => span with { End = Math.Min(span.End, span.Start + Records) }), Learn, cancellation);
-        await ReadAsync(unread.Select(span => span with { Start = Math.Max(span.Start + Records, span.End - Records) }), Learn, cancellation);
-        unread.ForEach(span => due[span.Partition.Topic].Sample.Ends[span.Partition.Partition] = span.End);
-        foreach (var (sample, _) in due.Values)
+        void LearnFromRecord(ConsumedRecord<byte[], byte[]> record) => topics[record.Topic].Sample.Guess.Learn(record.Stored(), payloads);
+        var heads = unread.Select(span => span with { End = Math.Min(span.End, span.Start + Records) });
+        var tails = unread.Select(span => span with { Start = Math.Max(span.Start + Records, span.End - Records) });
+        await ReadAsync(heads, LearnFromRecord, cancellation);
+        await ReadAsync(tails, LearnFromRecord, cancellation);
+        foreach (var (partition, _, end) in unread)
+        {
+            topics[partition.Topic].Sample.Ends[partition.Partition] = end;
+        }
+
+        foreach (var (sample, _) in topics.Values)
         {
             sample.Taken = TimeProvider.System.GetTimestamp();
         }
@@ -122,10 +139,10 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
 
     /// <returns>Nothing for a topic that was deleted meanwhile.</returns>
     private async Task<Dictionary<TopicPartition, long>> OffsetsAsync(
-        List<TopicPartition> partitions, OffsetSpec which, CancellationToken cancellation)
+        List<TopicPartition> partitions, OffsetSpec spec, CancellationToken cancellation)
     {
         var found = await client.Admin.ListOffsetsAsync(
-            partitions.ToDictionary(partition => partition, _ => which), readCommitted: true, cancellation);
+            partitions.ToDictionary(partition => partition, _ => spec), readCommitted: true, cancellation);
         if (found.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } failure)
         {
             throw failure;
@@ -136,28 +153,34 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
 
     private async Task ReadAsync(
         IEnumerable<(TopicPartition Partition, long Start, long End)> spans,
-        Action<ConsumedRecord<byte[], byte[]>> take,
+        Action<ConsumedRecord<byte[], byte[]>> onRecord,
         CancellationToken cancellation)
     {
-        var left = spans.Where(span => span.Start < span.End).ToDictionary(span => span.Partition);
-        if (left.Count == 0)
+        var remaining = spans.Where(span => span.Start < span.End).ToDictionary(span => span.Partition);
+        if (remaining.Count == 0)
         {
             return;
         }
 
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, Options);
-        consumer.Assign(left.ToDictionary(span => span.Key, span => span.Value.Start));
+        consumer.Assign(remaining.ToDictionary(span => span.Key, span => span.Value.Start));
         var seen = new HashSet<TopicPartition>();
-        while (left.Count > 0)
+        while (remaining.Count > 0)
         {
             try
             {
                 foreach (var record in await consumer.PollAsync(cancellation))
                 {
-                    // Compaction may have removed all records of a span. The next record then stands for them.
-                    if (left.TryGetValue(record.TopicPartition, out var span) && (seen.Add(span.Partition) || record.Offset < span.End))
+                    if (!remaining.TryGetValue(record.TopicPartition, out var span))
                     {
-                        take(record);
+                        continue;
+                    }
+
+                    // Compaction may have removed all records of a span. The next record then stands for them.
+                    var isFirstOfPartition = seen.Add(span.Partition);
+                    if (isFirstOfPartition || record.Offset < span.End)
+                    {
+                        onRecord(record);
                     }
                 }
             }
@@ -167,9 +190,9 @@ internal sealed class TopicSampler(MilenaClient client, ISchemaRegistry? schemas
                 consumer.Seek(e.Partition, e.NextOffset);
             }
 
-            foreach (var (partition, _) in left.Where(span => consumer.Position(span.Key) >= span.Value.End).ToList())
+            foreach (var (partition, _) in remaining.Where(span => consumer.Position(span.Key) >= span.Value.End).ToList())
             {
-                left.Remove(partition);
+                remaining.Remove(partition);
                 consumer.Unassign(partition);
             }
         }
