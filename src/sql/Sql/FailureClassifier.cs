@@ -8,20 +8,26 @@ namespace Milena.Sql;
 internal static class FailureClassifier
 {
     /// <summary>Whether the same work may succeed later, or on another node.</summary>
-    public static bool IsTransient(Exception? error) => Causes.IsOutOfMemory(error) || Causes.Any(error, static cause =>
-        cause is MemoryLimitException or ClientException { IsRetriable: true }
-        || (cause is RegistryException result && !IsMissing(result) && !IsRejection(result)));
+    public static bool IsTransient(Exception? error) =>
+        Causes.IsOutOfMemory(error) || Causes.Any(error, IsTransientCause);
 
     /// <summary>
     /// Whether an unreadable record may still be valid, and so must not be skipped. This includes a record whose schema is registered
     /// but cannot be fetched.
     /// </summary>
     public static bool SparesRecord(Exception error) =>
-        IsTransient(error) || Causes.Any(error, static cause => cause is RegistryException result && !IsMissing(result));
+        IsTransient(error) || Causes.Any(error, static cause => cause is RegistryException registryError && !IsMissing(registryError));
 
-    /// <summary>The registry does not have what it is asked for.</summary>
-    private static bool IsMissing(RegistryException result) => result.ErrorCode / 100 == 404;
+    private static bool IsTransientCause(Exception cause) => cause switch
+    {
+        MemoryLimitException or ClientException { IsRetriable: true } => true,
+        RegistryException error => !IsMissing(error) && !IsRejection(error),
+        _ => false,
+    };
+
+    /// <summary>The registry's error codes are an HTTP status followed by two digits, such as 40401.</summary>
+    private static bool IsMissing(RegistryException error) => error.ErrorCode / 100 == 404;
 
     /// <summary>A schema is incompatible or invalid. Every node gets this result.</summary>
-    private static bool IsRejection(RegistryException result) => result.ErrorCode == 409 || result.ErrorCode / 100 is 409 or 422;
+    private static bool IsRejection(RegistryException error) => error.ErrorCode == 409 || error.ErrorCode / 100 is 409 or 422;
 }

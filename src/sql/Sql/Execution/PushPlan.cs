@@ -21,15 +21,26 @@ internal sealed class PushPlan
 
     private PushPlan(PlannedQuery query)
     {
-        (_query, Sources) = (query, query.From.Sources);
+        _query = query;
+        Sources = query.From.Sources;
         Columns = [.. query.Values.Select((column, index) => column with { Name = query.Names[index] })];
     }
 
     private PushPlan(PlannedView view, SavedView saved, bool hasExactTypes)
     {
-        (_view, _saved, Sources) = (view, saved, view.Sources);
-        _exact = [.. view.Plan.Keys, .. view.Plan.Values, .. HasRowDiff ? [new Column(RowDiff, SqlType.Bigint)] : Array.Empty<Column>()];
-        Columns = hasExactTypes || view.Dialect is null ? _exact : [.. _exact.Select(view.Dialect.RecordColumnOf)];
+        _view = view;
+        _saved = saved;
+        Sources = view.Sources;
+        Column[] diffColumns = HasRowDiff ? [new Column(RowDiff, SqlType.Bigint)] : [];
+        _exact = [.. view.Plan.Keys, .. view.Plan.Values, .. diffColumns];
+        if (hasExactTypes || view.Dialect is null)
+        {
+            Columns = _exact;
+        }
+        else
+        {
+            Columns = [.. _exact.Select(view.Dialect.RecordColumnOf)];
+        }
     }
 
     /// <summary>The columns that the client gets.</summary>
@@ -37,7 +48,7 @@ internal sealed class PushPlan
 
     public IReadOnlyList<Source> Sources { get; }
 
-    /// <summary>That of its first source.</summary>
+    /// <summary>The name of the query's first source.</summary>
     public string Name => Sources is [var first, ..] ? first.Name : "VALUES";
 
     private bool HasRowDiff => _view?.Plan is { IsTable: true, Keys.Count: 0 };
@@ -59,26 +70,50 @@ internal sealed class PushPlan
     /// <summary>The view that the query selects whole and unchanged; null for any other query, and for a view that is a stream.</summary>
     public Source? FindWholeView(Select select)
     {
-        var only = _view is null ? select.Query : _view.Query is { With: [], OrderBy: [], Branches: [var branch] } ? branch.Select : null;
-        var isWhole = only is
+        var selectsEverything = FindSingleSelect(select) is
         {
-            Items: [{ IsAll: true, Value: null }], From: { Query: null, Joined: null }, Joins: [], Where: null, GroupBy: [], Having: null,
-            IsDistinct: false, DistinctOn: [],
+            Items: [{ IsAll: true, Value: null }],
+            From: { Query: null, Joined: null },
+            Joins: [],
+            Where: null,
+            GroupBy: [],
+            Having: null,
+            IsDistinct: false,
+            DistinctOn: [],
         };
-        return isWhole && Sources is [{ IsMaintained: true, IsTable: true } view] && HasRowDiff == (view.Keys.Count == 0)
-            && view.Keys.Concat(view.Values).Zip(Columns).All(pair => pair.First.Type == pair.Second.Type)
-            ? view
-            : null;
+        if (!selectsEverything || Sources is not [{ IsMaintained: true, IsTable: true } view])
+        {
+            return null;
+        }
+
+        var isKeyless = view.Keys.Count == 0;
+        if (HasRowDiff != isKeyless)
+        {
+            return null;
+        }
+
+        var hasSameTypes = view.Keys.Concat(view.Values).Zip(Columns).All(pair => pair.First.Type == pair.Second.Type);
+        return hasSameTypes ? view : null;
     }
 
     /// <summary>Builds the topology. Call it once.</summary>
     /// <param name="emit">Gets each row, and whether it is deleted. Only the key columns of a deleted row have values.</param>
     public Plan Build(string id, Select select, SqlSettings settings, Action<object?[], bool> emit)
     {
-        var sink = _query is null
-            ? new Source(id, _view!.Plan.IsTable, "", [], Columns)
-            : new Source(id, _query.IsTable, "", _query.Keys, _query.Values) { Window = _query.Window };
-        return new Plan(id, _query is null ? Build(_view!, emit) : Build(_query, emit), sink, Sources)
+        Source sink;
+        Topology topology;
+        if (_query is null)
+        {
+            sink = new Source(id, _view!.Plan.IsTable, "", [], Columns);
+            topology = Build(_view, emit);
+        }
+        else
+        {
+            sink = new Source(id, _query.IsTable, "", _query.Keys, _query.Values) { Window = _query.Window };
+            topology = Build(_query, emit);
+        }
+
+        return new Plan(id, topology, sink, Sources)
         {
             Query = select.Query,
             View = _saved,
@@ -86,6 +121,17 @@ internal sealed class PushPlan
             Text = select.Text,
             Settings = settings,
         };
+    }
+
+    /// <returns>Null if the query has WITH, ORDER BY or several branches.</returns>
+    private Query? FindSingleSelect(Select select)
+    {
+        if (_view is null)
+        {
+            return select.Query;
+        }
+
+        return _view.Query is { With: [], OrderBy: [], Branches: [var branch] } ? branch.Select : null;
     }
 
     private static Topology Build(PlannedQuery query, Action<object?[], bool> emit)
@@ -109,14 +155,22 @@ internal sealed class PushPlan
         var builder = new StreamsBuilder();
         var hasKeys = view.Plan.Keys.Count > 0;
         var converter = ReferenceEquals(Columns, _exact) ? null : view.Dialect;
-        (HasRowDiff ? view.Plan.BuildChanges(builder) : view.Plan.Build(builder)).ForEach((key, values) =>
+        var results = HasRowDiff ? view.Plan.BuildChanges(builder) : view.Plan.Build(builder);
+        results.ForEach((key, values) =>
         {
             var row = new object?[_exact.Count];
-            (hasKeys ? key!.Values : []).AsSpan().CopyTo(row);
-            values.AsSpan().CopyTo(row.AsSpan(view.Plan.Keys.Count));
-            for (var i = 0; converter is not null && i < row.Length; i++)
+            if (hasKeys)
             {
-                row[i] = converter.RecordValueOf(row[i], _exact[i].Type);
+                key!.Values.AsSpan().CopyTo(row);
+            }
+
+            values.AsSpan().CopyTo(row.AsSpan(view.Plan.Keys.Count));
+            if (converter is not null)
+            {
+                for (var i = 0; i < row.Length; i++)
+                {
+                    row[i] = converter.RecordValueOf(row[i], _exact[i].Type);
+                }
             }
 
             emit(row, values is null);

@@ -19,7 +19,7 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         ? "The result of this query is a table. Write CREATE TABLE in place of CREATE STREAM."
         : "The result of this query is a stream. Write CREATE STREAM in place of CREATE TABLE.");
 
-    /// <exception cref="SqlException">The statement makes no sense.</exception>
+    /// <exception cref="SqlException">The statement is invalid.</exception>
     public AddQuery Prepare(CreateAs create)
     {
         if (movesStreams && ViewRouting.FindLimit(create.Query, catalog, settings.Functions, isPush: false) is { } limit)
@@ -40,20 +40,7 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
             throw new SqlException("The result has no key for a key format to apply to. Remove KEY_FORMAT, or add a key with PARTITION BY.");
         }
 
-        var from = query.From.Source;
-        var sink = properties.ApplyTo(new Source(create.Name, create.IsTable, TopicOf(create, settings), query.Keys, query.Values)
-        {
-            KeyFormat = query.Keys.Count == 0 ? "NONE" : from.KeyFormat == "NONE" ? settings.KeyFormat : from.KeyFormat,
-            ValueFormat = from.ValueFormat,
-            KeyDelimiter = from.KeyDelimiter,
-            ValueDelimiter = from.ValueDelimiter,
-            Window = query.Window,
-            WrapsSingleValue = settings.WrapsSingleValues,
-            Registry = host.Schemas,
-            KeySchema = from.KeySchema.InheritedBy(properties.KeyFormat ?? from.KeyFormat, from.KeyFormat),
-            ValueSchema = from.ValueSchema.InheritedBy(properties.ValueFormat ?? from.ValueFormat, from.ValueFormat),
-            Text = create.Text,
-        });
+        var sink = InferSink(create, query, properties);
         if (movesStreams)
         {
             sink.CheckNesting();
@@ -75,7 +62,7 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         };
     }
 
-    /// <exception cref="SqlException">The statement makes no sense.</exception>
+    /// <exception cref="SqlException">The statement is invalid.</exception>
     public AddQuery Prepare(InsertInto insert)
     {
         var sink = catalog.Find(insert.Name);
@@ -92,21 +79,65 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
             throw ViewRouting.NoUsableKey(table);
         }
 
+        CheckSinkAcceptsResults(sink, query);
+        var properties = new SourceProperties(insert.Properties);
+        CheckId(properties.QueryId);
+        PrepareTopic(query, sink, properties);
+        return new AddQuery(properties.QueryId, insert.Query, sink, CreatesSink: false, OrReplace: false, settings)
+        {
+            Planned = query,
+            Expected = ColumnsOf([.. query.From.Sources, sink]),
+            MovesStreams = movesStreams && insert.Query.Joins.Count > 0
+        };
+    }
+
+    /// <summary>The sink inherits the formats of the query's source, unless the WITH clause overrides them.</summary>
+    private Source InferSink(CreateAs create, PlannedQuery query, SourceProperties properties)
+    {
+        var from = query.From.Source;
+        var sink = new Source(create.Name, create.IsTable, TopicOf(create, settings), query.Keys, query.Values)
+        {
+            KeyFormat = InferKeyFormat(query, from),
+            ValueFormat = from.ValueFormat,
+            KeyDelimiter = from.KeyDelimiter,
+            ValueDelimiter = from.ValueDelimiter,
+            Window = query.Window,
+            WrapsSingleValue = settings.WrapsSingleValues,
+            Registry = host.Schemas,
+            KeySchema = from.KeySchema.InheritedBy(properties.KeyFormat ?? from.KeyFormat, from.KeyFormat),
+            ValueSchema = from.ValueSchema.InheritedBy(properties.ValueFormat ?? from.ValueFormat, from.ValueFormat),
+            Text = create.Text,
+        };
+        return properties.ApplyTo(sink);
+    }
+
+    private string InferKeyFormat(PlannedQuery query, Source from)
+    {
+        if (query.Keys.Count == 0)
+        {
+            return "NONE";
+        }
+
+        return from.KeyFormat == "NONE" ? settings.KeyFormat : from.KeyFormat;
+    }
+
+    private static void CheckSinkAcceptsResults(Source sink, PlannedQuery query)
+    {
         if (sink.IsReadOnly)
         {
-            throw new SqlException($"{sink.Name} was created as a read-only SOURCE {(sink.IsTable ? "table" : "stream")}, and takes no INSERT.");
+            var kind = sink.IsTable ? "table" : "stream";
+            throw new SqlException($"{sink.Name} was created as a read-only SOURCE {kind}, and takes no INSERT.");
         }
 
         if (sink.IsTable || query.IsTable)
         {
-            throw new SqlException(
-                "INSERT INTO … SELECT adds the rows of a stream to a stream. "
-                    + (sink.IsTable ? $"{sink.Name} is a table." : "The query gives a table."));
+            var reason = sink.IsTable ? $"{sink.Name} is a table." : "The query gives a table.";
+            throw new SqlException("INSERT INTO … SELECT adds the rows of a stream to a stream. " + reason);
         }
 
-        if (!query.Keys.Concat(query.Values)
-            .Select(column => (column.Name, column.Type))
-            .SequenceEqual(sink.Keys.Concat(sink.Values).Select(column => (column.Name, column.Type))))
+        var resultColumns = query.Keys.Concat(query.Values).Select(column => (column.Name, column.Type));
+        var sinkColumns = sink.Keys.Concat(sink.Values).Select(column => (column.Name, column.Type));
+        if (!resultColumns.SequenceEqual(sinkColumns))
         {
             throw new SqlException(
                 $"The query's schema {(sink with { Keys = query.Keys, Values = query.Values }).Schema} differs from that of {sink.Name}: "
@@ -119,16 +150,6 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
                 $"Incompatible windows between results and sink. Keys of the results have {query.Window?.Kind ?? "no"} windows, "
                     + $"and those of {sink.Name} have {sink.Window?.Kind ?? "none"}, or others.");
         }
-
-        var properties = new SourceProperties(insert.Properties);
-        CheckId(properties.QueryId);
-        PrepareTopic(query, sink, properties);
-        return new AddQuery(properties.QueryId, insert.Query, sink, CreatesSink: false, OrReplace: false, settings)
-        {
-            Planned = query,
-            Expected = ColumnsOf([.. query.From.Sources, sink]),
-            MovesStreams = movesStreams && insert.Query.Joins.Count > 0
-        };
     }
 
     /// <summary>
@@ -158,9 +179,16 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
     /// <exception cref="SqlException">Two sources with different columns or formats share a topic.</exception>
     private void CheckTopics(PlannedQuery query)
     {
-        if (movesStreams
-            && query.From.Sources.GroupBy(source => source.Topic)
-                .FirstOrDefault(topic => topic.DistinctBy(source => (source.Schema, source.KeyFormat, source.ValueFormat)).Count() > 1) is { } shared)
+        if (!movesStreams)
+        {
+            return;
+        }
+
+        static bool HasSeveralLayouts(IEnumerable<Source> sources) =>
+            sources.DistinctBy(source => (source.Schema, source.KeyFormat, source.ValueFormat)).Count() > 1;
+
+        var shared = query.From.Sources.GroupBy(source => source.Topic).FirstOrDefault(HasSeveralLayouts);
+        if (shared is not null)
         {
             throw new SqlException(
                 $"{string.Join(" and ", shared.Select(source => source.Name))} read the topic {shared.Key} with different columns, and a query reads "
@@ -177,11 +205,8 @@ internal sealed class QueryCreation(Catalog catalog, SqlSettings settings, IStre
         ViewCreation.Check(sink, catalog);
         if (host.PartitionsOf(sink.Topic) is null)
         {
-            host.CreateTopic(
-                sink.Topic,
-                properties.Partitions ?? host.PartitionsOf(query.From.Source.Topic) ?? 1,
-                properties.Replicas,
-                properties.TopicSettings(sink));
+            var partitions = properties.Partitions ?? host.PartitionsOf(query.From.Source.Topic) ?? 1;
+            host.CreateTopic(sink.Topic, partitions, properties.Replicas, properties.TopicSettings(sink));
         }
     }
 }

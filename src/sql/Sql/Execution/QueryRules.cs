@@ -11,11 +11,13 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
     private static readonly string[] Bounds = ["WINDOWSTART", "WINDOWEND"];
 
     /// <summary>The first call of an aggregate function; null where there is none.</summary>
-    public Call? Aggregate => query.Items.Select(item => item.Value)
+    public Call? Aggregate => SelectedCalls.FirstOrDefault(call => functions.HasAggregate(call.Name));
+
+    /// <summary>All function calls in the select list, including nested ones.</summary>
+    private IEnumerable<Call> SelectedCalls => query.Items.Select(item => item.Value)
         .OfType<Expression>()
         .SelectMany(value => value.All)
-        .OfType<Call>()
-        .FirstOrDefault(call => functions.HasAggregate(call.Name));
+        .OfType<Call>();
 
     public static bool IsOfEachRecord(string column) => OfEachRecord.Contains(column);
 
@@ -32,11 +34,12 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
 
     /// <summary>The names of all columns that a query reads.</summary>
     /// <param name="items">Its results, which include the columns that a star stands for.</param>
-    public static HashSet<string> ColumnsOf(Query query, List<ResultItem> items) =>
-    [
-        .. ExpressionsOf(query).Concat(items.Select(item => item.Value)).SelectMany(expression => expression.All).OfType<ColumnReference>()
-        .Select(reference => reference.Name),
-    ];
+    public static HashSet<string> ColumnsOf(Query query, List<ResultItem> items)
+    {
+        var expressions = ExpressionsOf(query).Concat(items.Select(item => item.Value));
+        var references = expressions.SelectMany(expression => expression.All).OfType<ColumnReference>();
+        return [.. references.Select(reference => reference.Name)];
+    }
 
     public static SqlException NoPartitioningOfWindows() =>
         new(
@@ -48,11 +51,12 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
     {
         functions.CheckNames(ExpressionsOf(query));
         var isAggregate = query.GroupBy.Count > 0;
-        var ofKafka = input.Sources.Where(source => source.ValueFormat == "KAFKA").Select(source => source.Name).ToList();
-        if (ofKafka.Count > 0 && (isAggregate || query.Joins.Count > 0))
+        var kafkaFormatSources = input.Sources.Where(source => source.ValueFormat == "KAFKA").Select(source => source.Name).ToList();
+        if (kafkaFormatSources.Count > 0 && (isAggregate || query.Joins.Count > 0))
         {
+            var clause = query.Joins.Count > 0 ? "JOIN" : "GROUP BY";
             throw new SqlException(
-                $"{(query.Joins.Count > 0 ? "JOIN" : "GROUP BY")} cannot keep rows in the value format KAFKA, which {string.Join(", ", ofKafka)} "
+                $"{clause} cannot keep rows in the value format KAFKA, which {string.Join(", ", kafkaFormatSources)} "
                     + "has. Copy the source into another format, such as JSON.");
         }
 
@@ -81,17 +85,16 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
             throw NoPartitioningOfWindows();
         }
 
-        var table = query.Items.Select(item => item.Value)
-            .OfType<Expression>()
-            .SelectMany(value => value.All)
-            .OfType<Call>()
-            .FirstOrDefault(call => functions.HasTable(call.Name));
-        if (table is not null && (isAggregate || input.IsTable))
+        var callsTableFunction = SelectedCalls.Any(call => functions.HasTable(call.Name));
+        if (callsTableFunction && isAggregate)
+        {
+            throw new SqlException("A query cannot both aggregate and call a table function. Split it into two queries.");
+        }
+
+        if (callsTableFunction && input.IsTable)
         {
             throw new SqlException(
-                isAggregate
-                    ? "A query cannot both aggregate and call a table function. Split it into two queries."
-                    : "A table function makes several rows with one key, which a table cannot hold. Read from a stream.");
+                "A table function makes several rows with one key, which a table cannot hold. Read from a stream.");
         }
     }
 
@@ -111,15 +114,28 @@ internal sealed class QueryRules(Query query, Input input, FunctionCatalog funct
 
         foreach (var item in query.Items.Where(item => !item.IsAll))
         {
-            // Joins prefix the column name with the name of the source.
-            var column = item.Value is ColumnReference reference && (input is SourceInput || reference.Source is null) ? reference.Name : null;
-            var name = item.Alias ?? column ?? "";
-            if (IsOfEachRecord(name) || IsBound(name))
-            {
-                throw new SqlException(name == (item.Value as ColumnReference)?.Name
-                    ? $"`{name}` is a system column, and a result cannot have a column of that name. Rename it with AS."
-                    : $"The alias `{name}` is the name of a system column. Choose another alias.");
-            }
+            CheckResultName(item.Alias, item.Value as ColumnReference);
         }
+    }
+
+    /// <param name="reference">The selected column; null if the item is another kind of expression.</param>
+    private void CheckResultName(string? alias, ColumnReference? reference)
+    {
+        // Joins prefix the column name with the name of the source.
+        var keepsColumnName = input is SourceInput || reference?.Source is null;
+        var columnName = keepsColumnName ? reference?.Name : null;
+        var name = alias ?? columnName ?? "";
+        if (!IsOfEachRecord(name) && !IsBound(name))
+        {
+            return;
+        }
+
+        if (name == reference?.Name)
+        {
+            throw new SqlException(
+                $"`{name}` is a system column, and a result cannot have a column of that name. Rename it with AS.");
+        }
+
+        throw new SqlException($"The alias `{name}` is the name of a system column. Choose another alias.");
     }
 }

@@ -12,9 +12,13 @@ internal static class Replacement
     public static AddSource Check(Catalog catalog, AddSource change)
     {
         Check(catalog, change.Source);
-        return catalog.Sources.GetValueOrDefault(change.Source.Name)?.KeySchema.Version is { } version
-            ? change with { Source = change.Source with { KeySchema = change.Source.KeySchema with { Version = version } } }
-            : change;
+        if (catalog.Sources.GetValueOrDefault(change.Source.Name)?.KeySchema.Version is not { } version)
+        {
+            return change;
+        }
+
+        var keySchema = change.Source.KeySchema with { Version = version };
+        return change with { Source = change.Source with { KeySchema = keySchema } };
     }
 
     /// <exception cref="SqlException">The query or its sink cannot replace the existing one.</exception>
@@ -22,25 +26,38 @@ internal static class Replacement
     public static AddQuery Check(Catalog catalog, AddQuery change, bool isOld = true)
     {
         Check(catalog, change.Sink);
-        if (catalog.Queries.FirstOrDefault(query => query.CreatesSink && query.Sink.Name == change.Sink.Name) is { } before)
+        var before = catalog.Queries.FirstOrDefault(query => query.CreatesSink && query.Sink.Name == change.Sink.Name);
+        if (before is null)
         {
-            var now = before.Sources.Select(source => catalog.Find(source.Name));
-            Check(SelectAliases.InKeys(before.Query, before.Sources), SelectAliases.InKeys(change.Query, now), change.Settings.Functions);
-            // Joins and tables store whole rows of their sources, and the stored rows would never get the values of new columns.
-            var keepsRows = before.Sources.Count > 1 || before.Sources.Any(source => source.IsTable);
-            var first = before.FirstSource is { } stream ? [stream] : before.Sources;
-            var changed = isOld ? null : first.FirstOrDefault(source => !HasSameRows(source, catalog.Find(source.Name)));
-            if (changed is not null && keepsRows)
-            {
-                throw new SqlException(
-                    $"The upgrade is refused: {changed.Name} has got other columns since it began, and it keeps rows with the earlier ones. "
-                        + $"Drop {change.Sink.Name} first to start from the beginning.");
-            }
-
-            return changed is not null && change.Query.GroupBy.Count > 0 ? change with { KeepsColumns = true } : change;
+            return change;
         }
 
-        return change;
+        var currentSources = before.Sources.Select(source => catalog.Find(source.Name));
+        var previousQuery = SelectAliases.InKeys(before.Query, before.Sources);
+        var newQuery = SelectAliases.InKeys(change.Query, currentSources);
+        CheckStateIsCompatible(previousQuery, newQuery, change.Settings.Functions);
+        if (isOld)
+        {
+            return change;
+        }
+
+        var originalSources = before.FirstSource is { } stream ? [stream] : before.Sources;
+        var changed = originalSources.FirstOrDefault(source => !HasSameRows(source, catalog.Find(source.Name)));
+        if (changed is null)
+        {
+            return change;
+        }
+
+        // Joins and tables store whole rows of their sources, and the stored rows would never get the values of new columns.
+        var keepsRows = before.Sources.Count > 1 || before.Sources.Any(source => source.IsTable);
+        if (keepsRows)
+        {
+            throw new SqlException(
+                $"The upgrade is refused: {changed.Name} has got other columns since it began, and it keeps rows with the earlier ones. "
+                    + $"Drop {change.Sink.Name} first to start from the beginning.");
+        }
+
+        return change.Query.GroupBy.Count > 0 ? change with { KeepsColumns = true } : change;
     }
 
     /// <exception cref="SqlException">The source cannot replace the existing one.</exception>
@@ -52,25 +69,25 @@ internal static class Replacement
         }
 
         before.CheckNotMaintained("CREATE OR REPLACE");
-        Require(before.IsTable == after.IsTable, "type", TypeOf(before), TypeOf(after));
-        Require(before.Topic == after.Topic, "topic", before.Topic, after.Topic);
-        Require(before.KeyFormat == after.KeyFormat && before.ValueFormat == after.ValueFormat, "formats", FormatsOf(before), FormatsOf(after));
-        Require(before.TimeColumn == after.TimeColumn, "timestampColumn", before.TimeColumn ?? "none", after.TimeColumn ?? "none");
-        Require(before.Keys.SequenceEqual(after.Keys), "schema", before.Schema, $"{after.Schema}. (The key cannot change.)");
+        RequireUnchanged(before.IsTable == after.IsTable, "type", DescribeKind(before), DescribeKind(after));
+        RequireUnchanged(before.Topic == after.Topic, "topic", before.Topic, after.Topic);
+        RequireUnchanged(before.KeyFormat == after.KeyFormat && before.ValueFormat == after.ValueFormat, "formats", DescribeFormats(before), DescribeFormats(after));
+        RequireUnchanged(before.TimeColumn == after.TimeColumn, "timestampColumn", before.TimeColumn ?? "none", after.TimeColumn ?? "none");
+        RequireUnchanged(before.Keys.SequenceEqual(after.Keys), "schema", before.Schema, $"{after.Schema}. (The key cannot change.)");
         var changed = before.Values.Where((column, index) => after.Values.ElementAtOrDefault(index) != column).ToList();
         var names = string.Join(", ", changed.Select(column => $"`{column.Name}` {column.Type}"));
         var hint = $"Columns can only be added at the end, and these do not stay as they are: [{names}]";
-        Require(changed.Count == 0, "schema", before.Schema, $"{after.Schema}. ({hint})");
+        RequireUnchanged(changed.Count == 0, "schema", before.Schema, $"{after.Schema}. ({hint})");
 
-        static string TypeOf(Source source) => source.IsTable ? "TABLE" : "STREAM";
+        static string DescribeKind(Source source) => source.IsTable ? "TABLE" : "STREAM";
 
-        static string FormatsOf(Source source) => $"{source.KeyFormat} and {source.ValueFormat}";
+        static string DescribeFormats(Source source) => $"{source.KeyFormat} and {source.ValueFormat}";
 
-        void Require(bool isUnchanged, string what, string from, string to)
+        void RequireUnchanged(bool isUnchanged, string property, string from, string to)
         {
             if (!isUnchanged)
             {
-                throw new SqlException($"CREATE OR REPLACE cannot upgrade `{before.Name}`, because its {what} would change from {from} to {to}");
+                throw new SqlException($"CREATE OR REPLACE cannot upgrade `{before.Name}`, because its {property} would change from {from} to {to}");
             }
         }
     }
@@ -81,31 +98,43 @@ internal static class Replacement
     /// Filters and selected columns may change. Anything that shapes the state may not: source, joins, window, grouping, partitioning
     /// and aggregate functions.
     /// </summary>
-    private static void Check(Query before, Query after, FunctionCatalog functions)
+    private static void CheckStateIsCompatible(Query before, Query after, FunctionCatalog functions)
     {
-        static string Texts(IEnumerable<Expression> expressions) => string.Join(", ", expressions.Select(ExpressionText.Of));
-        string CallsOf(Query query) => Texts(
-            query.Items.Select(item => item.Value)
-                .Append(query.Having)
-                .OfType<Expression>()
-                .SelectMany(value => value.All)
-                .OfType<Call>()
-                .Where(call => functions.HasAggregate(call.Name))
-                .DistinctBy(ExpressionText.Of));
-        static string JoinsOf(Query query) =>
-            string.Join(", ", query.Joins.Select(join => $"{join with { On = new Star() }} {ExpressionText.Of(join.On)}"));
-        var problem = before.From.Name != after.From.Name ? "source"
-            : JoinsOf(before) != JoinsOf(after) ? "joins"
-            : before.Window != after.Window ? "window"
-            : Texts(before.GroupBy) != Texts(after.GroupBy) ? "group by expressions"
-            : Texts(before.PartitionBy) != Texts(after.PartitionBy) ? "partition by expressions"
-            : CallsOf(before) != CallsOf(after) ? "aggregate functions"
-            : null;
-        if (problem is not null)
+        RequireUnchanged(before.From.Name == after.From.Name, "source");
+        RequireUnchanged(FormatJoins(before) == FormatJoins(after), "joins");
+        RequireUnchanged(before.Window == after.Window, "window");
+        RequireUnchanged(FormatList(before.GroupBy) == FormatList(after.GroupBy), "group by expressions");
+        RequireUnchanged(FormatList(before.PartitionBy) == FormatList(after.PartitionBy), "partition by expressions");
+        RequireUnchanged(
+            FormatAggregateCalls(before, functions) == FormatAggregateCalls(after, functions), "aggregate functions");
+
+        void RequireUnchanged(bool isUnchanged, string part)
         {
-            throw new SqlException(
-                $"An upgrade has to keep the {problem} of the query. Drop the {(after.GroupBy.Count > 0 ? "table" : "stream")} "
-                    + "first to start from the beginning.");
+            if (!isUnchanged)
+            {
+                var kind = after.GroupBy.Count > 0 ? "table" : "stream";
+                throw new SqlException(
+                    $"An upgrade has to keep the {part} of the query. Drop the {kind} "
+                        + "first to start from the beginning.");
+            }
         }
+    }
+
+    private static string FormatList(IEnumerable<Expression> expressions) =>
+        string.Join(", ", expressions.Select(ExpressionText.Of));
+
+    private static string FormatAggregateCalls(Query query, FunctionCatalog functions)
+    {
+        var expressions = query.Items.Select(item => item.Value).Append(query.Having).OfType<Expression>();
+        var aggregateCalls = expressions.SelectMany(value => value.All)
+            .OfType<Call>()
+            .Where(call => functions.HasAggregate(call.Name));
+        return FormatList(aggregateCalls.DistinctBy(ExpressionText.Of));
+    }
+
+    private static string FormatJoins(Query query)
+    {
+        var joins = query.Joins.Select(join => $"{join with { On = new Star() }} {ExpressionText.Of(join.On)}");
+        return string.Join(", ", joins);
     }
 }

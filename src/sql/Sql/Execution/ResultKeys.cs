@@ -8,32 +8,40 @@ internal static class ResultKeys
 {
     /// <param name="wanted">The query must select one expression from each list.</param>
     /// <param name="what">What error messages call these expressions.</param>
-    /// <exception cref="SqlException">A part of the key is missing, or there twice.</exception>
+    /// <exception cref="SqlException">A part of the key is not selected, or is selected twice.</exception>
     public static (List<ResultItem> Keys, List<ResultItem> Values) Divide(
         List<ResultItem> items, IReadOnlyList<IReadOnlyList<Expression>> wanted, Input input, string what)
     {
         var keys = new List<ResultItem>();
-        var texts = items.ConvertAll(item => ExpressionText.Of(input.Plain(item.Value)));
-        foreach (var expressions in wanted)
+        var itemTexts = items.ConvertAll(item => ExpressionText.Of(input.Plain(item.Value)));
+        foreach (var candidates in wanted)
         {
-            var (expression, found) = expressions.Select(candidate =>
-                    (candidate, items.Where((_, index) => texts[index] == ExpressionText.Of(input.Plain(candidate))).ToList()))
-                .FirstOrDefault(entry => entry.Item2.Count > 0);
-            if (found is null)
-            {
-                throw Missing(wanted, input, what);
-            }
-
-            if (found.Count > 1)
-            {
-                throw Twice(
-                    $"({NameOf(expression, input)}) as {string.Join(" and ", found.Select(item => item.Name).Order(StringComparer.Ordinal))}");
-            }
-
-            keys.Add(found[0]);
+            keys.Add(FindKeyItem(candidates));
         }
 
         return (keys, [.. items.Except(keys)]);
+
+        ResultItem FindKeyItem(IReadOnlyList<Expression> candidates)
+        {
+            foreach (var candidate in candidates)
+            {
+                var matches = items
+                    .Where((_, index) => itemTexts[index] == ExpressionText.Of(input.Plain(candidate)))
+                    .ToList();
+                if (matches.Count == 1)
+                {
+                    return matches[0];
+                }
+
+                if (matches.Count > 1)
+                {
+                    var names = matches.Select(item => item.Name).Order(StringComparer.Ordinal);
+                    throw Twice($"({DescribeKey(candidate, input)}) as {string.Join(" and ", names)}");
+                }
+            }
+
+            throw Missing(wanted, input, what);
+        }
     }
 
     public static SqlException Twice(string which) => new(
@@ -43,24 +51,51 @@ internal static class ResultKeys
     /// <param name="what">What error messages call these expressions.</param>
     public static SqlException Missing(IReadOnlyList<IReadOnlyList<Expression>> wanted, Input input, string what)
     {
-        // Only joins have several columns of one name.
-        string TextOf(Expression expression) =>
-            ExpressionText.Of(input.Sources.Count == 1 && expression is ColumnReference column ? new ColumnReference(null, column.Name) : expression);
-        return wanted is [{ Count: > 1 } viable]
-            ? Missing([.. viable.Select(TextOf)], what, "or")
-            : Missing([.. wanted.Select(items => TextOf(items[0]))], what, "and");
+        if (wanted is [{ Count: > 1 } alternatives])
+        {
+            return Missing([.. alternatives.Select(FormatExpression)], what, "or");
+        }
+
+        return Missing([.. wanted.Select(candidates => FormatExpression(candidates[0]))], what, "and");
+
+        string FormatExpression(Expression expression)
+        {
+            // Only joins have several columns of one name, so other queries need no qualifier.
+            if (input.Sources.Count == 1 && expression is ColumnReference column)
+            {
+                return ExpressionText.Of(new ColumnReference(null, column.Name));
+            }
+
+            return ExpressionText.Of(expression);
+        }
     }
 
     private static SqlException Missing(IReadOnlyList<string> names, string what, string conjunction)
     {
-        var isAll = conjunction == "and";
-        var plural = names.Count > 1 ? "s" : "";
-        var list = names.Count > 1 ? $"{string.Join(", ", names.SkipLast(1))} {conjunction} {names[^1]}" : names[0];
+        var plural = "";
+        var list = names[0];
+        if (names.Count > 1)
+        {
+            plural = "s";
+            list = $"{string.Join(", ", names.SkipLast(1))} {conjunction} {names[^1]}";
+        }
+
+        var needsAll = conjunction == "and";
+        var keyPlural = needsAll ? plural : "";
+        var example = needsAll ? string.Join(", ", names) : names[0];
         return new SqlException(
-            $"The result needs its key{(isAll ? plural : "")}, so SELECT has to name the {what}{plural} {list}, as in SELECT "
-                + $"{(isAll ? string.Join(", ", names) : names[0])}, …");
+            $"The result needs its key{keyPlural}, so SELECT has to name the {what}{plural} {list}, as in SELECT "
+                + $"{example}, …");
     }
 
-    private static string NameOf(Expression expression, Input input) => input.Plain(expression) is ColumnReference column
-        ? $"`{(input is JoinedInput && column.Source is not null ? $"{column.Source}_{column.Name}" : column.Name)}`" : ExpressionText.Of(expression);
+    private static string DescribeKey(Expression expression, Input input)
+    {
+        if (input.Plain(expression) is not ColumnReference column)
+        {
+            return ExpressionText.Of(expression);
+        }
+
+        var hasSourcePrefix = input is JoinedInput && column.Source is not null;
+        return hasSourcePrefix ? $"`{column.Source}_{column.Name}`" : $"`{column.Name}`";
+    }
 }

@@ -21,7 +21,12 @@ internal static class RowInsertion
     public static InsertedRecord RecordOf(InsertValues insert, Source sink, SqlSettings settings)
     {
         CheckWritable(sink);
-        var columns = insert.Columns.Count > 0 ? insert.Columns : [.. sink.Keys.Concat(sink.Values).Select(column => column.Name)];
+        var columns = insert.Columns;
+        if (columns.Count == 0)
+        {
+            columns = [.. sink.Keys.Concat(sink.Values).Select(column => column.Name)];
+        }
+
         if (columns.Count != insert.Values.Count)
         {
             throw new SqlException(
@@ -30,7 +35,7 @@ internal static class RowInsertion
         }
 
         var compiler = new ExpressionCompiler(new Scope([]), settings.Functions);
-        object? ValueOf(Column column)
+        object? EvaluateColumn(Column column)
         {
             var index = columns.ToList().IndexOf(column.Name);
             if (index < 0)
@@ -38,7 +43,8 @@ internal static class RowInsertion
                 return null;
             }
 
-            var value = compiler.Compile(TargetTyping.OfValues.Apply(insert.Values[index], column.Type)).As(column.Type, isExact: true);
+            var expression = TargetTyping.OfValues.Apply(insert.Values[index], column.Type);
+            var value = compiler.Compile(expression).As(column.Type, isExact: true);
             try
             {
                 return value.Evaluate([]);
@@ -51,7 +57,7 @@ internal static class RowInsertion
             }
         }
 
-        return RecordOf(sink, columns, ValueOf);
+        return RecordOf(sink, columns, EvaluateColumn);
     }
 
     /// <param name="columns">The names of the columns that have a value.</param>
@@ -60,7 +66,7 @@ internal static class RowInsertion
     public static InsertedRecord RecordOf(Source sink, IEnumerable<string> columns, Func<Column, object?> valueOf)
     {
         CheckWritable(sink);
-        if (columns.FirstOrDefault(name => name != RowTimeName && !sink.Keys.Concat(sink.Values).Any(column => column.Name == name)) is { } unknown)
+        if (columns.FirstOrDefault(name => !IsInsertableColumn(sink, name)) is { } unknown)
         {
             throw new SqlException($"There is no column {unknown} to insert into. DESCRIBE lists the columns.");
         }
@@ -79,19 +85,22 @@ internal static class RowInsertion
             throw new SqlException($"{RowTimeName} is in milliseconds since 1970, until the year 9999. {time} is outside.");
         }
 
-        return new InsertedRecord(
-            sink.Topic,
-            keys.Length == 0 || Array.TrueForAll(keys, key => key is null) ? null : BytesOf(sink.CreateKeyFormat(), keys),
-            BytesOf(sink.CreateValueFormat(), [.. sink.Values.Select(valueOf)]),
-            time);
+        var hasKey = Array.Exists(keys, key => key is not null);
+        var keyBytes = hasKey ? BytesOf(sink.CreateKeyFormat(), keys) : null;
+        var valueBytes = BytesOf(sink.CreateValueFormat(), [.. sink.Values.Select(valueOf)]);
+        return new InsertedRecord(sink.Topic, keyBytes, valueBytes, time);
     }
+
+    private static bool IsInsertableColumn(Source sink, string name) =>
+        name == RowTimeName || sink.Keys.Concat(sink.Values).Any(column => column.Name == name);
 
     private static void CheckWritable(Source sink)
     {
         sink.CheckNotMaintained("INSERT");
         if (sink.IsReadOnly)
         {
-            throw new SqlException($"{sink.Name} was created as a read-only SOURCE {(sink.IsTable ? "table" : "stream")}, and takes no INSERT.");
+            var kind = sink.IsTable ? "table" : "stream";
+            throw new SqlException($"{sink.Name} was created as a read-only SOURCE {kind}, and takes no INSERT.");
         }
 
         if (sink.Window is not null)

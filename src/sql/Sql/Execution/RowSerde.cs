@@ -7,10 +7,19 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Execution;
 
-/// <summary>Serializes rows for state stores and internal topics. Each value is preceded by a byte that is 0 for null.</summary>
-/// <remarks>That byte is 2 for a <see cref="WideDecimal"/>, whose text follows, and 1 for all other values.</remarks>
+/// <summary>Serializes rows for state stores and internal topics.</summary>
+/// <remarks>
+/// Each value begins with a tag byte:
+/// <code>
+/// Tag  Value        Followed by
+/// 0    null         nothing
+/// 1    any other    the value in the encoding of its type
+/// 2    WideDecimal  its text
+/// </code>
+/// </remarks>
 internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
 {
+    private const byte NullTag = 0;
     private const byte Plain = 1;
     private const byte Wide = 2;
 
@@ -35,92 +44,92 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
         return values;
     }
 
-    private static void Write(object? value, SqlType type, IBufferWriter<byte> to)
+    private static void Write(object? value, SqlType type, IBufferWriter<byte> destination)
     {
         switch (value)
         {
             case null:
-                to.Write<byte>([0]);
+                destination.Write([NullTag]);
                 break;
             case string text:
-                WriteText(Plain, text, to);
+                WriteText(Plain, text, destination);
                 break;
             case WideDecimal:
-                WriteText(Wide, value.ToString()!, to);
+                WriteText(Wide, value.ToString()!, destination);
                 break;
             case long number:
-                WriteLong(number, to);
+                WriteLong(number, destination);
                 break;
             case double number:
-                WriteLong(BitConverter.DoubleToInt64Bits(number), to);
+                WriteLong(BitConverter.DoubleToInt64Bits(number), destination);
                 break;
             default:
-                to.Write([Plain]);
-                WriteOther(value, type, to);
+                destination.Write([Plain]);
+                WriteOther(value, type, destination);
                 break;
         }
     }
 
-    private static void WriteText(byte mark, string text, IBufferWriter<byte> to)
+    private static void WriteText(byte tag, string text, IBufferWriter<byte> destination)
     {
-        const int start = 1 + sizeof(int);
+        const int headerLength = 1 + sizeof(int);
         var length = Encoding.UTF8.GetByteCount(text);
-        var bytes = to.GetSpan(start + length);
-        bytes[0] = mark;
+        var bytes = destination.GetSpan(headerLength + length);
+        bytes[0] = tag;
         BinaryPrimitives.WriteInt32BigEndian(bytes[1..], length);
-        to.Advance(start + Encoding.UTF8.GetBytes(text, bytes[start..]));
+        destination.Advance(headerLength + Encoding.UTF8.GetBytes(text, bytes[headerLength..]));
     }
 
-    private static void WriteLong(long number, IBufferWriter<byte> to)
+    private static void WriteLong(long number, IBufferWriter<byte> destination)
     {
-        var bytes = to.GetSpan(1 + sizeof(long));
+        var bytes = destination.GetSpan(1 + sizeof(long));
         bytes[0] = Plain;
         BinaryPrimitives.WriteInt64BigEndian(bytes[1..], number);
-        to.Advance(1 + sizeof(long));
+        destination.Advance(1 + sizeof(long));
     }
 
-    private static void WriteOther(object value, SqlType type, IBufferWriter<byte> to)
+    private static void WriteOther(object value, SqlType type, IBufferWriter<byte> destination)
     {
         switch (value)
         {
             case bool flag:
-                to.Write([flag ? (byte)1 : (byte)0]);
+                destination.Write([flag ? (byte)1 : (byte)0]);
                 break;
             case int number:
-                WriteInt(number, to);
+                WriteInt(number, destination);
                 break;
             case decimal number:
                 foreach (var part in decimal.GetBits(number))
                 {
-                    WriteInt(part, to);
+                    WriteInt(part, destination);
                 }
 
                 break;
             case byte[] raw:
-                WriteInt(raw.Length, to);
-                to.Write(raw);
+                WriteInt(raw.Length, destination);
+                destination.Write(raw);
                 break;
-            case IDictionary<object, object?> map when type is MapType of:
-                WriteInt(map.Count, to);
+            case IDictionary<object, object?> map when type is MapType mapType:
+                WriteInt(map.Count, destination);
                 foreach (var (key, item) in map)
                 {
-                    Write(key, of.Key, to);
-                    Write(item, of.Value, to);
+                    Write(key, mapType.Key, destination);
+                    Write(item, mapType.Value, destination);
                 }
 
                 break;
-            case object?[] fields when type is StructType of:
-                for (var i = 0; i < of.Fields.Count; i++)
+            case object?[] fields when type is StructType structType:
+                for (var i = 0; i < structType.Fields.Count; i++)
                 {
-                    Write(fields[i], of.Fields[i].Type, to);
+                    Write(fields[i], structType.Fields[i].Type, destination);
                 }
 
                 break;
-            case IList items when type is ArrayType of:
-                WriteInt(items.Count, to);
+            case IList items when type is ArrayType arrayType:
+                WriteInt(items.Count, destination);
                 foreach (var item in items)
                 {
-                    Write(item, of.Item, to);
+                    Write(item, arrayType.Item, destination);
                 }
 
                 break;
@@ -129,67 +138,94 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
         }
     }
 
-    private static object? Read(ref ReadOnlySpan<byte> from, SqlType type)
+    private static object? Read(ref ReadOnlySpan<byte> source, SqlType type)
     {
-        var mark = Take(ref from, 1)[0];
-        if (mark == 0)
+        var tag = Take(ref source, 1)[0];
+        if (tag == NullTag)
         {
             return null;
         }
 
         switch (type)
         {
-            case DecimalType when mark == Wide:
-                return Decimals.Parse(Encoding.UTF8.GetString(Take(ref from, ReadInt(ref from))));
+            case DecimalType when tag == Wide:
+                return Decimals.Parse(Encoding.UTF8.GetString(Take(ref source, ReadInt(ref source))));
             case DecimalType:
-                return new decimal([ReadInt(ref from), ReadInt(ref from), ReadInt(ref from), ReadInt(ref from)]);
+                return new decimal([ReadInt(ref source), ReadInt(ref source), ReadInt(ref source), ReadInt(ref source)]);
             case ArrayType array:
                 var items = new List<object?>();
-                for (var count = ReadInt(ref from); count > 0; count--)
+                for (var count = ReadInt(ref source); count > 0; count--)
                 {
-                    items.Add(Read(ref from, array.Item));
+                    items.Add(Read(ref source, array.Item));
                 }
 
                 return items;
             case MapType map:
                 var entries = new Dictionary<object, object?>();
-                for (var count = ReadInt(ref from); count > 0; count--)
+                for (var count = ReadInt(ref source); count > 0; count--)
                 {
-                    var key = Read(ref from, map.Key)!;
-                    entries[key] = Read(ref from, map.Value);
+                    var key = Read(ref source, map.Key)!;
+                    entries[key] = Read(ref source, map.Value);
                 }
 
                 return entries;
-            case StructType fields:
-                var values = new object?[fields.Fields.Count];
+            case StructType structType:
+                var values = new object?[structType.Fields.Count];
                 for (var i = 0; i < values.Length; i++)
                 {
-                    values[i] = Read(ref from, fields.Fields[i].Type);
+                    values[i] = Read(ref source, structType.Fields[i].Type);
                 }
 
                 return values;
         }
 
-        return type == SqlType.Boolean ? Take(ref from, 1)[0] == 1
-            : type == SqlType.Bigint || type == SqlType.Timestamp ? BinaryPrimitives.ReadInt64BigEndian(Take(ref from, sizeof(long)))
-            : type == SqlType.Double ? BinaryPrimitives.ReadDoubleBigEndian(Take(ref from, sizeof(double)))
-            : type == SqlType.String ? Encoding.UTF8.GetString(Take(ref from, ReadInt(ref from)))
-            : type == SqlType.Bytes ? Take(ref from, ReadInt(ref from)).ToArray()
-            : ReadInt(ref from);
+        return ReadScalar(ref source, type);
     }
 
-    private static void WriteInt(int number, IBufferWriter<byte> to)
+    private static object ReadScalar(ref ReadOnlySpan<byte> source, SqlType type)
     {
-        BinaryPrimitives.WriteInt32BigEndian(to.GetSpan(sizeof(int)), number);
-        to.Advance(sizeof(int));
+        if (type == SqlType.Boolean)
+        {
+            return Take(ref source, 1)[0] == 1;
+        }
+
+        if (type == SqlType.Bigint || type == SqlType.Timestamp)
+        {
+            return BinaryPrimitives.ReadInt64BigEndian(Take(ref source, sizeof(long)));
+        }
+
+        if (type == SqlType.Double)
+        {
+            return BinaryPrimitives.ReadDoubleBigEndian(Take(ref source, sizeof(double)));
+        }
+
+        if (type == SqlType.String)
+        {
+            var length = ReadInt(ref source);
+            return Encoding.UTF8.GetString(Take(ref source, length));
+        }
+
+        if (type == SqlType.Bytes)
+        {
+            var length = ReadInt(ref source);
+            return Take(ref source, length).ToArray();
+        }
+
+        return ReadInt(ref source);
     }
 
-    private static int ReadInt(ref ReadOnlySpan<byte> from) => BinaryPrimitives.ReadInt32BigEndian(Take(ref from, sizeof(int)));
-
-    private static ReadOnlySpan<byte> Take(ref ReadOnlySpan<byte> from, int count)
+    private static void WriteInt(int number, IBufferWriter<byte> destination)
     {
-        var taken = from[..count];
-        from = from[count..];
+        BinaryPrimitives.WriteInt32BigEndian(destination.GetSpan(sizeof(int)), number);
+        destination.Advance(sizeof(int));
+    }
+
+    private static int ReadInt(ref ReadOnlySpan<byte> source) => BinaryPrimitives.ReadInt32BigEndian(Take(ref source, sizeof(int)));
+
+    private static ReadOnlySpan<byte> Take(ref ReadOnlySpan<byte> source, int count)
+    {
+        var taken = source[..count];
+        source = source[count..];
         return taken;
     }
 }
@@ -205,5 +241,9 @@ internal sealed class KeySerde(IReadOnlyList<SqlType> types, WindowClause? windo
         value.Window?.Write(destination);
     }
 
-    public SqlKey Read(ReadOnlySpan<byte> bytes) => new(_rows.Read(bytes), window is null ? null : KeyWindow.Read(bytes, window));
+    public SqlKey Read(ReadOnlySpan<byte> bytes)
+    {
+        var values = _rows.Read(bytes);
+        return window is null ? new SqlKey(values) : new SqlKey(values, KeyWindow.Read(bytes, window));
+    }
 }

@@ -18,21 +18,24 @@ internal sealed class RowTime
     private RowTime(Source source, string name)
     {
         _name = name;
-        var keys = source.Keys.Select(column => column.Name).ToList();
-        _isKey = keys.Contains(name);
-        _column = _isKey ? keys.IndexOf(name) : source.Values.Select(column => column.Name).ToList().IndexOf(name);
+        _isKey = source.Keys.Any(column => column.Name == name);
+        var columns = _isKey ? source.Keys : source.Values;
+        _column = columns.ToList().FindIndex(column => column.Name == name);
         if (_column < 0)
         {
             throw new SqlException($"TIMESTAMP names '{name}', and the schema has no such column.");
         }
 
-        var type = (_isKey ? source.Keys : source.Values)[_column].Type;
+        var type = columns[_column].Type;
         if (type == SqlType.String)
         {
-            _pattern = PatternOf(
-                source.TimeFormat
-                    ?? throw new SqlException(
-                        $"The TIMESTAMP column '{name}' is a STRING. Add TIMESTAMP_FORMAT to say how it is read, such as 'yyyy-MM-dd HH:mm:ss'."));
+            if (source.TimeFormat is null)
+            {
+                throw new SqlException(
+                    $"The TIMESTAMP column '{name}' is a STRING. Add TIMESTAMP_FORMAT to say how it is read, such as 'yyyy-MM-dd HH:mm:ss'.");
+            }
+
+            _pattern = PatternOf(source.TimeFormat);
         }
         else if (type != SqlType.Bigint && type != SqlType.Timestamp)
         {
@@ -50,21 +53,24 @@ internal sealed class RowTime
     public static RowTime? Of(Source source) => source.TimeColumn is { } name ? new RowTime(source, name) : null;
 
     /// <returns>A time before 1970 if the column has no valid time.</returns>
-    public DateTimeOffset Read(Record<SqlKey, object?[]> record, DateTimeOffset partitionTime) => Of(record) ?? NoTime;
+    public DateTimeOffset Read(Record<SqlKey, object?[]> record, DateTimeOffset partitionTime) =>
+        ExtractTime(record) ?? NoTime;
 
     /// <summary>
     /// As <see cref="Read"/>, for queries that fail on a record without a valid time. Such a record keeps its own timestamp, so that it reaches
     /// <see cref="Require"/>.
     /// </summary>
-    public DateTimeOffset ReadOrKeep(Record<SqlKey, object?[]> record, DateTimeOffset partitionTime) => Of(record) ?? record.Timestamp;
+    public DateTimeOffset ReadOrKeep(Record<SqlKey, object?[]> record, DateTimeOffset partitionTime) =>
+        ExtractTime(record) ?? record.Timestamp;
 
     /// <exception cref="SqlException">The record has no time.</exception>
     public void Require(in Record<SqlKey, object?[]> record)
     {
-        if (record.HasValue && Of(record) is null)
+        if (record.HasValue && ExtractTime(record) is null)
         {
+            var values = _isKey ? record.Key.Values : record.Value;
             throw new SqlException(
-                $"The column that TIMESTAMP names has no time: {(_isKey ? record.Key.Values : record.Value)[_column] ?? "null"}. "
+                $"The column that TIMESTAMP names has no time: {values[_column] ?? "null"}. "
                     + "With ksql.timestamp.throw.on.invalid=false, such records are left out.");
         }
     }
@@ -86,14 +92,15 @@ internal sealed class RowTime
         }
     }
 
-    private DateTimeOffset? Of(in Record<SqlKey, object?[]> record)
+    private DateTimeOffset? ExtractTime(in Record<SqlKey, object?[]> record)
     {
-        var value = _isKey switch
+        var hasColumn = _isKey ? record.HasKey : record.HasValue;
+        if (!hasColumn)
         {
-            true when record.HasKey => record.Key.Values[_column],
-            false when record.HasValue => record.Value[_column],
-            _ => null,
-        };
+            return null;
+        }
+
+        var value = _isKey ? record.Key.Values[_column] : record.Value[_column];
         try
         {
             return value switch
@@ -117,9 +124,9 @@ internal sealed class RowTime
             {
                 Context.Forward(record);
             }
-            else if (time.Of(record) is { } own && own >= DateTimeOffset.UnixEpoch)
+            else if (time.ExtractTime(record) is { } timestamp && timestamp >= DateTimeOffset.UnixEpoch)
             {
-                Context.Forward(record.WithTimestamp(own));
+                Context.Forward(record.WithTimestamp(timestamp));
             }
             else
             {

@@ -7,15 +7,34 @@ namespace Milena.Sql.Execution;
 internal static class SelectAliases
 {
     /// <returns>Null if the reference is not an alias.</returns>
-    public static Expression? Find(Query query, ColumnReference reference) =>
-        reference.Source is null ? query.Items.FirstOrDefault(item => item.Alias == reference.Name)?.Value : null;
+    public static Expression? Find(Query query, ColumnReference reference)
+    {
+        if (reference.Source is not null)
+        {
+            return null;
+        }
+
+        return query.Items.FirstOrDefault(item => item.Alias == reference.Name)?.Value;
+    }
 
     /// <summary>Replaces the aliases in GROUP BY and PARTITION BY. An input column takes precedence over an alias.</summary>
     public static Query InKeys(Query query, IEnumerable<ScopeColumn> columns)
     {
-        Expression Resolve(Expression key) =>
-            key is ColumnReference reference && !columns.Any(column => column.IsNamedBy(reference)) ? Find(query, reference) ?? key : key;
-        return query with { GroupBy = [.. query.GroupBy.Select(Resolve)], PartitionBy = [.. query.PartitionBy.Select(Resolve)] };
+        return query with
+        {
+            GroupBy = [.. query.GroupBy.Select(ResolveAlias)],
+            PartitionBy = [.. query.PartitionBy.Select(ResolveAlias)],
+        };
+
+        Expression ResolveAlias(Expression key)
+        {
+            if (key is not ColumnReference reference || columns.Any(column => column.IsNamedBy(reference)))
+            {
+                return key;
+            }
+
+            return Find(query, reference) ?? key;
+        }
     }
 
     /// <inheritdoc cref="InKeys(Query, IEnumerable{ScopeColumn})"/>

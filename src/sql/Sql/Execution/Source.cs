@@ -57,16 +57,28 @@ internal sealed record Source(string Name, bool IsTable, string Topic, IReadOnly
     public ExactColumns? Exact { get; init; }
 
     /// <summary>What messages call it.</summary>
-    public string Kind => View is not null ? "materialized view" : IsTable ? "table" : "stream";
+    public string Kind => this switch
+    {
+        { View: not null } => "materialized view",
+        { IsTable: true } => "table",
+        _ => "stream",
+    };
 
     /// <summary>The statement that made it.</summary>
     public string Text { get; init; } = "";
 
     /// <summary>The source as PostgreSQL's dialect reads it.</summary>
-    public Source WithExactTypes() =>
-        Exact is null ? this : this with { Keys = Exact.Keys, Values = Exact.Values, ValueFormat = ExactColumns.Format };
+    public Source WithExactTypes()
+    {
+        if (Exact is null)
+        {
+            return this;
+        }
 
-    /// <param name="what">Such as INSERT.</param>
+        return this with { Keys = Exact.Keys, Values = Exact.Values, ValueFormat = ExactColumns.Format };
+    }
+
+    /// <param name="what">The statement that would change the source, such as INSERT.</param>
     /// <exception cref="SqlException">Only its own query may change it.</exception>
     public void CheckNotMaintained(string what)
     {
@@ -83,16 +95,34 @@ internal sealed record Source(string Name, bool IsTable, string Topic, IReadOnly
         Formats.KeyFormat.Check(Keys);
         if (Exact is not null && Keys.Count > 0)
         {
-            return ValueFormat == ExactColumns.Format ? Exact.Dialect.CreateFormat(Keys, isKey: true) : new JsonFormat(Keys, false, isKey: true);
+            if (ValueFormat == ExactColumns.Format)
+            {
+                return Exact.Dialect.CreateFormat(Keys, isKey: true);
+            }
+
+            return new JsonFormat(Keys, isWrapped: false, isKey: true);
         }
 
-        var settings = KeySchema with { Name = KeySchema.Name ?? (KeyFormat == "AVRO" ? KsqlAvroSchemaWriter.KeyNameOf(Name) : null) };
-        return RowFormat.Create(KeyFormat, Keys, isWrapped: false, KeyDelimiter, new SchemaLocation(Registry, Topic, IsKey: true, settings));
+        var settings = KeySchema;
+        if (settings.Name is null && KeyFormat == "AVRO")
+        {
+            settings = settings with { Name = KsqlAvroSchemaWriter.KeyNameOf(Name) };
+        }
+
+        var location = new SchemaLocation(Registry, Topic, IsKey: true, settings);
+        return RowFormat.Create(KeyFormat, Keys, isWrapped: false, KeyDelimiter, location);
     }
 
-    public RowFormat CreateValueFormat() => Exact is not null && ValueFormat == ExactColumns.Format
-        ? Exact.Dialect.CreateFormat(Values, isKey: false)
-        : RowFormat.Create(ValueFormat, Values, WrapsSingleValue, ValueDelimiter, new SchemaLocation(Registry, Topic, IsKey: false, ValueSchema));
+    public RowFormat CreateValueFormat()
+    {
+        if (Exact is not null && ValueFormat == ExactColumns.Format)
+        {
+            return Exact.Dialect.CreateFormat(Values, isKey: false);
+        }
+
+        var location = new SchemaLocation(Registry, Topic, IsKey: false, ValueSchema);
+        return RowFormat.Create(ValueFormat, Values, WrapsSingleValue, ValueDelimiter, location);
+    }
 
     /// <summary>Creates the key and value formats, which check that they can write the columns.</summary>
     /// <exception cref="SqlException">A format cannot write the columns.</exception>
@@ -129,8 +159,20 @@ internal sealed record Source(string Name, bool IsTable, string Topic, IReadOnly
     }
 
     /// <summary>Its columns as <c>DESCRIBE</c> and clients know them.</summary>
-    public string Schema => string.Join(", ", Keys.Select(column => $"`{column.Name}` {column.Type} KEY")
-        .Concat(Values.Select(column => $"`{column.Name}` {column.Type}"))
-        .Concat(Headers.Select(header =>
-            $"`{header.Column.Name}` {header.Column.Type} {(header.Header is null ? "HEADERS" : $"HEADER('{header.Header}')")}")));
+    public string Schema
+    {
+        get
+        {
+            var keys = Keys.Select(column => $"`{column.Name}` {column.Type} KEY");
+            var values = Values.Select(column => $"`{column.Name}` {column.Type}");
+            var headers = Headers.Select(header => FormatHeaderColumn(header.Column, header.Header));
+            return string.Join(", ", keys.Concat(values).Concat(headers));
+        }
+    }
+
+    private static string FormatHeaderColumn(Column column, string? header)
+    {
+        var constraint = header is null ? "HEADERS" : $"HEADER('{header}')";
+        return $"`{column.Name}` {column.Type} {constraint}";
+    }
 }

@@ -30,8 +30,8 @@ internal static class SourceAlteration
             throw new SqlException($"The columns of {source.Name} come from its query. Change them with CREATE OR REPLACE … AS SELECT.");
         }
 
-        var names =
-            source.Keys.Concat(source.Values).Concat(source.Headers.Select(header => header.Column)).Select(column => column.Name).ToHashSet();
+        var headerColumns = source.Headers.Select(header => header.Column);
+        var names = source.Keys.Concat(source.Values).Concat(headerColumns).Select(column => column.Name).ToHashSet();
         foreach (var (name, type) in change.Columns)
         {
             SourceCreation.CheckName(name);

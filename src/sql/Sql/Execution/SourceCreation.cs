@@ -17,15 +17,15 @@ internal static class SourceCreation
     /// Whether the statement is replayed from ksqlDB. Its schemas are then already registered, and an unavailable registry must not
     /// prevent creating the source.
     /// </param>
-    /// <exception cref="SqlException">The statement makes no sense.</exception>
+    /// <exception cref="SqlException">The statement is invalid.</exception>
     public static AddSource Prepare(CreateSource create, SqlSettings settings, IStreamHost host, bool isOld = false)
     {
-        var ids = new Dictionary<string, object?>();
+        var schemaIds = new Dictionary<string, object?>();
         if (isOld && create.Columns.Count > 0)
         {
             // ksqlDB stores the inferred columns in the statement together with the schema ids. Remove the ids, because
             // inference refuses to have both.
-            ids = create.Properties.Where(property => property.Key.EndsWith("_SCHEMA_ID", StringComparison.OrdinalIgnoreCase)).ToDictionary();
+            schemaIds = create.Properties.Where(property => property.Key.EndsWith("_SCHEMA_ID", StringComparison.OrdinalIgnoreCase)).ToDictionary();
             create = create with
             {
                 Properties = create.Properties.Where(property => !SchemaIds.Contains(property.Key)).ToDictionary(StringComparer.OrdinalIgnoreCase)
@@ -40,7 +40,7 @@ internal static class SourceCreation
                 "WITH does not say how values are written. Add VALUE_FORMAT, such as 'JSON', or set 'ksql.persistence.default.format.value'.");
         create = new ColumnInference(host.Schemas).Complete(create, properties, topic, keyFormat, valueFormat);
         // Restore the ids, because records are still written with these schemas.
-        properties = new SourceProperties(create.Properties.Concat(ids).ToDictionary(StringComparer.OrdinalIgnoreCase));
+        properties = new SourceProperties(create.Properties.Concat(schemaIds).ToDictionary(StringComparer.OrdinalIgnoreCase));
         if (create.Columns.Count == 0)
         {
             throw new SqlException("The statement has no columns. List them after the name, as in (id INT KEY, name STRING).");
@@ -71,23 +71,13 @@ internal static class SourceCreation
         }
 
         source.Validate();
+        // Called only to validate the TIMESTAMP column.
         RowTime.Of(source);
-        if (host.PartitionsOf(topic) is null)
-        {
-            host.CreateTopic(topic, properties.Partitions
-                ?? throw new SqlException(
-                    $"Topic '{topic}' does not exist. Check its name, or add PARTITIONS to WITH to have it created."),
-                properties.Replicas,
-                properties.TopicSettings(source));
-        }
-
+        CreateTopicIfMissing(source, properties, host);
         if (!isOld)
         {
             source.RegisterSchemas(onlyFirst: true);
-            if (source.Keys.Count > 0 && source.CreateKeyFormat() is SchemaBasedFormat keys)
-            {
-                source = source with { KeySchema = source.KeySchema with { Version = keys.FindForeignVersion() } };
-            }
+            source = PinKeySchemaVersion(source);
         }
 
         return new AddSource(source, create.OrReplace);
@@ -102,11 +92,37 @@ internal static class SourceCreation
         }
     }
 
+    private static void CreateTopicIfMissing(Source source, SourceProperties properties, IStreamHost host)
+    {
+        if (host.PartitionsOf(source.Topic) is not null)
+        {
+            return;
+        }
+
+        if (properties.Partitions is not { } partitions)
+        {
+            throw new SqlException(
+                $"Topic '{source.Topic}' does not exist. Check its name, or add PARTITIONS to WITH to have it created.");
+        }
+
+        host.CreateTopic(source.Topic, partitions, properties.Replicas, properties.TopicSettings(source));
+    }
+
+    private static Source PinKeySchemaVersion(Source source)
+    {
+        if (source.Keys.Count == 0 || source.CreateKeyFormat() is not SchemaBasedFormat keyFormat)
+        {
+            return source;
+        }
+
+        return source with { KeySchema = source.KeySchema with { Version = keyFormat.FindForeignVersion() } };
+    }
+
     private static void Check(CreateSource create)
     {
-        if (create.Columns.GroupBy(column => column.Name).FirstOrDefault(group => group.Count() > 1) is { } twice)
+        if (create.Columns.GroupBy(column => column.Name).FirstOrDefault(group => group.Count() > 1) is { } duplicate)
         {
-            throw new SqlException($"Two columns are named `{twice.Key}`. Rename one of them.");
+            throw new SqlException($"Two columns are named `{duplicate.Key}`. Rename one of them.");
         }
 
         foreach (var column in create.Columns)
@@ -119,8 +135,8 @@ internal static class SourceCreation
             var type = column.Kind == ColumnKind.Headers ? AllHeaders : SqlType.Bytes;
             if (column.Type != type)
             {
-                throw new SqlException(
-                    $"A {(column.Header is null ? "HEADERS" : $"HEADER('{column.Header}')")} column has the type {type}, and not {column.Type}.");
+                var constraint = column.Header is null ? "HEADERS" : $"HEADER('{column.Header}')";
+                throw new SqlException($"A {constraint} column has the type {type}, and not {column.Type}.");
             }
         }
 
@@ -130,11 +146,17 @@ internal static class SourceCreation
             throw new SqlException("A table finds its rows by key, and this one has none. Mark a column as PRIMARY KEY.");
         }
 
-        if (keys.Find(column => column.Header is null == create.IsTable) is { } wrong)
+        // In a key column, Header is null for KEY, and is set for PRIMARY KEY.
+        if (create.IsTable && keys.Find(column => column.Header is null) is { } streamKey)
         {
-            throw new SqlException(create.IsTable
-                ? $"A table has one row for each key. Mark `{wrong.Name}` as PRIMARY KEY in place of KEY."
-                : $"A stream may have many rows with one key. Mark `{wrong.Name}` as KEY in place of PRIMARY KEY.");
+            throw new SqlException(
+                $"A table has one row for each key. Mark `{streamKey.Name}` as PRIMARY KEY in place of KEY.");
+        }
+
+        if (!create.IsTable && keys.Find(column => column.Header is not null) is { } primaryKey)
+        {
+            throw new SqlException(
+                $"A stream may have many rows with one key. Mark `{primaryKey.Name}` as KEY in place of PRIMARY KEY.");
         }
     }
 

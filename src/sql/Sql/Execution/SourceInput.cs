@@ -33,14 +33,14 @@ internal sealed class SourceInput : Input
         _name = name;
         _requiresTimes = requiresTimes;
         _tellsOfRecords = tellsOfRecords;
-        List<ScopeColumn> Columns(IEnumerable<Column> columns) => [.. columns.Select(column => new ScopeColumn(alias, column.Name, column.Type))];
-        var keys = Columns(source.Keys);
-        var values = Columns(source.Values.Concat(source.Headers.Select(header => header.Column)));
-        var record = OfEachRecord.Select(column => column with { Source = alias });
+        List<ScopeColumn> ToScopeColumns(IEnumerable<Column> columns) => [.. columns.Select(column => new ScopeColumn(alias, column.Name, column.Type))];
+        var keys = ToScopeColumns(source.Keys);
+        var values = ToScopeColumns(source.Values.Concat(source.Headers.Select(header => header.Column)));
+        var pseudocolumns = OfEachRecord.Select(column => column with { Source = alias });
         var bounds = source.Window is null ? [] : Bounds.Select(column => column with { Source = alias });
         Selectable = [.. keys, .. bounds, .. values];
-        SelectableWithoutKey = [.. values, .. record, .. keys, .. bounds];
-        Scope = new Scope([.. keys, .. values, .. record, .. bounds]);
+        SelectableWithoutKey = [.. values, .. pseudocolumns, .. keys, .. bounds];
+        Scope = new Scope([.. keys, .. values, .. pseudocolumns, .. bounds]);
         Keys = [.. source.Keys.Select(column => new[] { new ColumnReference(alias, column.Name) })];
         // Equal keys may have different bytes if they begin with a schema id.
         Partitioning = RowFormat.HasSchemas(source.KeyFormat) ? null : source;
@@ -70,30 +70,41 @@ internal sealed class SourceInput : Input
 
     public override Source? Partitioning { get; }
 
-    public override KStream<SqlKey, object?[]> Stream(StreamsBuilder builder) => Stream(builder, Source.CreateValueFormat());
+    public override KStream<SqlKey, object?[]> Stream(StreamsBuilder builder) =>
+        BuildRowStream(builder, Source.CreateValueFormat());
 
-    public override KStream<SqlKey, object?[]> Stream(StreamsBuilder builder, IReadOnlySet<string> read) =>
-        Stream(builder, Source.CreateValueFormat().Only(name => read.Contains(name) || name == Source.TimeColumn));
+    public override KStream<SqlKey, object?[]> Stream(StreamsBuilder builder, IReadOnlySet<string> read)
+    {
+        var valueFormat = Source.CreateValueFormat().Only(name => read.Contains(name) || name == Source.TimeColumn);
+        return BuildRowStream(builder, valueFormat);
+    }
 
-    public override KTable<SqlKey, object?[]> Table(StreamsBuilder builder) => Stream(builder)
-        .ToTable(new Materialized<SqlKey, object?[]> { Name = _name is null ? null : $"{_name}-Reduce", Keys = KeysAs(Partitioning), Values = Rows });
+    public override KTable<SqlKey, object?[]> Table(StreamsBuilder builder)
+    {
+        var storeName = _name is null ? null : $"{_name}-Reduce";
+        return Stream(builder).ToTable(
+            new Materialized<SqlKey, object?[]> { Name = storeName, Keys = KeysAs(Partitioning), Values = Rows });
+    }
 
-    private KStream<SqlKey, object?[]> Stream(StreamsBuilder builder, RowFormat values)
+    private KStream<SqlKey, object?[]> BuildRowStream(StreamsBuilder builder, RowFormat valueFormat)
     {
         var time = RowTime.Of(Source);
-        var required = _requiresTimes ? time : null;
+        TimestampExtractor<SqlKey, object?[]>? extractTimestamp = null;
+        if (time is not null)
+        {
+            extractTimestamp = _requiresTimes ? time.ReadOrKeep : time.Read;
+        }
+
+        var requiredTime = _requiresTimes ? time : null;
+        var keyFormat = new KeyFormat(Source.CreateKeyFormat(), Window);
         return builder
-            .Stream<SqlKey, object?[]>(
-                Source.Topic,
-                new KeyFormat(Source.CreateKeyFormat(), Window),
-                values,
-                required is not null ? required.ReadOrKeep : time is not null ? time.Read : null)
-            .ProcessValues(() => new Expansion(Source, Scope.Columns.Count, required, _tellsOfRecords));
+            .Stream<SqlKey, object?[]>(Source.Topic, keyFormat, valueFormat, extractTimestamp)
+            .ProcessValues(() => new Expansion(Source, Scope.Columns.Count, requiredTime, _tellsOfRecords));
     }
 
     /// <summary>Expands a record into a full row. A record without a value is forwarded unchanged.</summary>
     /// <param name="columns">The number of columns in a row.</param>
-    private sealed class Expansion(Source source, int columns, RowTime? required, bool tellsOfRecords)
+    private sealed class Expansion(Source source, int columns, RowTime? requiredTime, bool needsPseudocolumns)
         : Processor<SqlKey, object?[], SqlKey, object?[]>
     {
         private readonly int _firstValue = source.Keys.Count;
@@ -102,7 +113,7 @@ internal sealed class SourceInput : Input
 
         public override void Process(Record<SqlKey, object?[]> record)
         {
-            required?.Require(record);
+            requiredTime?.Require(record);
             if (!record.HasValue)
             {
                 Context.Forward(record);
@@ -116,20 +127,23 @@ internal sealed class SourceInput : Input
             }
 
             record.Value.AsSpan().CopyTo(row.AsSpan(_firstValue));
-            var at = _firstHeader;
+            var index = _firstHeader;
             foreach (var header in _headers)
             {
-                row[at++] = header is null ? AllHeaders(record.Headers) : LastHeader(record.Headers, header);
+                row[index++] = header is null ? AllHeaders(record.Headers) : LastHeader(record.Headers, header);
             }
 
-            if (tellsOfRecords)
+            if (needsPseudocolumns)
             {
-                (row[at], row[at + 1], row[at + 2]) = (record.Timestamp.ToUnixTimeMilliseconds(), Context.Partition?.Partition, Context.Offset);
+                row[index] = record.Timestamp.ToUnixTimeMilliseconds();
+                row[index + 1] = Context.Partition?.Partition;
+                row[index + 2] = Context.Offset;
             }
 
             if (record.HasKey && record.Key.Window is { } window)
             {
-                (row[^2], row[^1]) = (window.Start, window.End);
+                row[^2] = window.Start;
+                row[^1] = window.End;
             }
 
             Context.Forward(record.WithValue(row));

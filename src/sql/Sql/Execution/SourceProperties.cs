@@ -30,8 +30,9 @@ internal sealed class SourceProperties
 
         if (Text("FORMAT") is not null && (Text("KEY_FORMAT") ?? Text("VALUE_FORMAT")) is not null)
         {
+            var redundant = Text("KEY_FORMAT") is null ? "VALUE_FORMAT" : "KEY_FORMAT";
             throw new SqlException(
-                $"FORMAT already stands for {(Text("KEY_FORMAT") is null ? "VALUE_FORMAT" : "KEY_FORMAT")}. Give either FORMAT, or KEY_FORMAT and "
+                $"FORMAT already stands for {redundant}. Give either FORMAT, or KEY_FORMAT and "
                     + "VALUE_FORMAT.");
         }
     }
@@ -53,7 +54,7 @@ internal sealed class SourceProperties
         new(SchemaId("VALUE"), Text("VALUE_SCHEMA_FULL_NAME") ?? Text("VALUE_AVRO_SCHEMA_FULL_NAME"), Nulls("VALUE"));
 
     /// <summary>Null if the property is not given.</summary>
-    public bool? WrapsSingleValue => Text("WRAP_SINGLE_VALUE") is { } text ? text.Equals("true", StringComparison.OrdinalIgnoreCase) : null;
+    public bool? WrapsSingleValue => Text("WRAP_SINGLE_VALUE")?.Equals("true", StringComparison.OrdinalIgnoreCase);
 
     public int? Partitions => Count("PARTITIONS", "partitions");
 
@@ -70,10 +71,17 @@ internal sealed class SourceProperties
 
         if (Text("RETENTION_MS") is { } retention)
         {
-            settings["retention.ms"] = source.IsTable && source.Window is null
-                ? throw new SqlException("A table without windows keeps each row until it is deleted. Remove RETENTION_MS.")
-                : long.TryParse(retention, CultureInfo.InvariantCulture, out _) ? retention
-                : throw new SqlException($"RETENTION_MS takes a whole number of milliseconds, and not '{retention}'.");
+            if (source.IsTable && source.Window is null)
+            {
+                throw new SqlException("A table without windows keeps each row until it is deleted. Remove RETENTION_MS.");
+            }
+
+            if (!long.TryParse(retention, CultureInfo.InvariantCulture, out _))
+            {
+                throw new SqlException($"RETENTION_MS takes a whole number of milliseconds, and not '{retention}'.");
+            }
+
+            settings["retention.ms"] = retention;
         }
 
         return settings;
@@ -99,21 +107,13 @@ internal sealed class SourceProperties
                 return new WindowClause(kind, TimeSpan.Zero, TimeSpan.Zero, null, null);
             }
 
-            var parts = (Text("WINDOW_SIZE")
-                    ?? throw new SqlException(
-                        $"{kind} windows have a length that their keys do not hold. Add it, as in WINDOW_SIZE='1 HOUR'."))
-                .Split(' ', StringSplitOptions.RemoveEmptyEntries);
-            var size = parts is [var number, var unit] && int.TryParse(number, CultureInfo.InvariantCulture, out var count)
-                ? unit.ToUpperInvariant().TrimEnd('S') switch
-                {
-                    "DAY" => TimeSpan.FromDays(count),
-                    "HOUR" => TimeSpan.FromHours(count),
-                    "MINUTE" => TimeSpan.FromMinutes(count),
-                    "SECOND" => TimeSpan.FromSeconds(count),
-                    "MILLISECOND" => TimeSpan.FromMilliseconds(count),
-                    _ => TimeSpan.Zero,
-                }
-                : TimeSpan.Zero;
+            if (Text("WINDOW_SIZE") is not { } sizeText)
+            {
+                throw new SqlException(
+                    $"{kind} windows have a length that their keys do not hold. Add it, as in WINDOW_SIZE='1 HOUR'.");
+            }
+
+            var size = ParseDuration(sizeText);
             if (size <= TimeSpan.Zero)
             {
                 throw new SqlException("WINDOW_SIZE takes a duration such as '10 SECONDS'.");
@@ -144,29 +144,83 @@ internal sealed class SourceProperties
         WrapsSingleValue = WrapsSingleValue ?? source.WrapsSingleValue,
         KeySchema = KeySchema with { Name = KeySchema.Name ?? source.KeySchema.Name },
         ValueSchema = ValueSchema with { Name = ValueSchema.Name ?? source.ValueSchema.Name },
-        TimeColumn = Text("TIMESTAMP")?.Trim('`') is { } column
-            ? Text("TIMESTAMP")!.StartsWith('`') ? column : column.ToUpperInvariant()
-            : source.TimeColumn,
+        TimeColumn = GetTimeColumn() ?? source.TimeColumn,
         TimeFormat = Text("TIMESTAMP_FORMAT") ?? source.TimeFormat,
     };
 
-    private int? Count(string name, string what) => _given.GetValueOrDefault(name) switch
+    /// <returns>Zero if the text is not a duration.</returns>
+    private static TimeSpan ParseDuration(string text)
     {
-        null => null,
-        var number
-            when int.TryParse(Convert.ToString(number, CultureInfo.InvariantCulture), CultureInfo.InvariantCulture, out var count) && count > 0 =>
-            count,
-        _ => throw new SqlException($"Invalid number of {what}: {name} must be a positive integer."),
-    };
+        var parts = text.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        if (parts is not [var number, var unit] || !int.TryParse(number, CultureInfo.InvariantCulture, out var count))
+        {
+            return TimeSpan.Zero;
+        }
 
-    private int? SchemaId(string part) => Text($"{part}_SCHEMA_ID") is not { } text ? null
-        : int.TryParse(text, CultureInfo.InvariantCulture, out var id) ? id
-        : throw new SqlException($"{part}_SCHEMA_ID takes a whole number, and not '{text}'.");
+        return unit.ToUpperInvariant().TrimEnd('S') switch
+        {
+            "DAY" => TimeSpan.FromDays(count),
+            "HOUR" => TimeSpan.FromHours(count),
+            "MINUTE" => TimeSpan.FromMinutes(count),
+            "SECOND" => TimeSpan.FromSeconds(count),
+            "MILLISECOND" => TimeSpan.FromMilliseconds(count),
+            _ => TimeSpan.Zero,
+        };
+    }
 
-    private string? Nulls(string part) => Text($"{part}_PROTOBUF_NULLABLE_REPRESENTATION")?.ToUpperInvariant() is not { } nulls ? null
-        : nulls is "OPTIONAL" or "WRAPPER" ? nulls
-        : throw new SqlException(
-            $"{part}_PROTOBUF_NULLABLE_REPRESENTATION takes OPTIONAL or WRAPPER, and not '{nulls}'.");
+    private string? GetTimeColumn()
+    {
+        if (Text("TIMESTAMP") is not { } text)
+        {
+            return null;
+        }
+
+        var name = text.Trim('`');
+        var isQuoted = text.StartsWith('`');
+        return isQuoted ? name : name.ToUpperInvariant();
+    }
+
+    private int? Count(string name, string description)
+    {
+        if (Text(name) is not { } text)
+        {
+            return null;
+        }
+
+        if (!int.TryParse(text, CultureInfo.InvariantCulture, out var count) || count <= 0)
+        {
+            throw new SqlException($"Invalid number of {description}: {name} must be a positive integer.");
+        }
+
+        return count;
+    }
+
+    private int? SchemaId(string part)
+    {
+        if (Text($"{part}_SCHEMA_ID") is not { } text)
+        {
+            return null;
+        }
+
+        if (!int.TryParse(text, CultureInfo.InvariantCulture, out var id))
+        {
+            throw new SqlException($"{part}_SCHEMA_ID takes a whole number, and not '{text}'.");
+        }
+
+        return id;
+    }
+
+    private string? Nulls(string part)
+    {
+        var representation = Text($"{part}_PROTOBUF_NULLABLE_REPRESENTATION")?.ToUpperInvariant();
+        if (representation is not (null or "OPTIONAL" or "WRAPPER"))
+        {
+            throw new SqlException(
+                $"{part}_PROTOBUF_NULLABLE_REPRESENTATION takes OPTIONAL or WRAPPER, and not '{representation}'.");
+        }
+
+        return representation;
+    }
 
     private string? Text(string name) => _given.GetValueOrDefault(name) is { } value ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;
 }

@@ -3,8 +3,8 @@ using Milena.Sql.Functions;
 namespace Milena.Sql.Execution;
 
 /// <summary>
-/// The settings that a statement is carried out with, by ksqlDB's names. Those of Kafka Streams count with and without the
-/// prefix <c>ksql.streams.</c>
+/// The settings that a statement runs with, by ksqlDB's names. Kafka Streams settings are accepted with and without
+/// the prefix <c>ksql.streams.</c>
 /// </summary>
 internal sealed class SqlSettings
 {
@@ -43,9 +43,16 @@ internal sealed class SqlSettings
     public string? this[string name] => _values.GetValueOrDefault(NameOf(name));
 
     /// <param name="value">Null for the default.</param>
-    public SqlSettings With(string name, string? value) => value is null
-        ? new SqlSettings(_values.Where(pair => !pair.Key.Equals(NameOf(name), StringComparison.OrdinalIgnoreCase))) { Known = Known }
-        : With([new(name, value)]);
+    public SqlSettings With(string name, string? value)
+    {
+        if (value is not null)
+        {
+            return With([new(name, value)]);
+        }
+
+        var remaining = _values.Where(pair => !pair.Key.Equals(NameOf(name), StringComparison.OrdinalIgnoreCase));
+        return new SqlSettings(remaining) { Known = Known };
+    }
 
     /// <summary>A copy in which the given settings override these.</summary>
     public SqlSettings With(IEnumerable<KeyValuePair<string, string>> others) => new([.. _values, .. others]) { Known = Known };

@@ -15,13 +15,21 @@ internal sealed class TableCalls
     public TableCalls(List<ResultItem> items, Scope scope, FunctionCatalog functions)
     {
         var compiler = new ExpressionCompiler(scope, functions);
-        Items = items.ConvertAll(item => item with
+        Items = items.ConvertAll(item => item with { Value = item.Value.Replace(ReplaceCallWithColumn) });
+        var callColumns = _calls.Select(
+            (call, index) => new ScopeColumn(null, NameOf(index), ((ArrayType)call.Items.Type!).Item));
+        Scope = new Scope([.. scope.Columns, .. callColumns]);
+
+        Expression? ReplaceCallWithColumn(Expression expression)
         {
-            Value = item.Value.Replace(part =>
-                part is Call call && functions.HasTable(call.Name) ? new ColumnReference(null, NameOf(IndexOf(call, compiler, functions))) : null),
-        });
-        Scope = new Scope(
-            [.. scope.Columns, .. _calls.Select((call, index) => new ScopeColumn(null, NameOf(index), ((ArrayType)call.Items.Type!).Item))]);
+            if (expression is not Call call || !functions.HasTable(call.Name))
+            {
+                return null;
+            }
+
+            var index = IndexOf(call, compiler, functions);
+            return new ColumnReference(null, NameOf(index));
+        }
     }
 
     /// <summary>The selected items, with each call replaced by a reference to its column.</summary>
@@ -32,8 +40,15 @@ internal sealed class TableCalls
     public static bool IsIn(IEnumerable<ResultItem> items, FunctionCatalog functions) =>
         items.SelectMany(item => item.Value.All).OfType<Call>().Any(call => functions.HasTable(call.Name));
 
-    public KStream<SqlKey, object?[]> Expand(KStream<SqlKey, object?[]> rows) =>
-        _calls.Count == 0 ? rows : rows.FlatMapValues(row => row is null ? [] : Expand(row, RowProblems.Report));
+    public KStream<SqlKey, object?[]> Expand(KStream<SqlKey, object?[]> rows)
+    {
+        if (_calls.Count == 0)
+        {
+            return rows;
+        }
+
+        return rows.FlatMapValues(row => row is null ? [] : Expand(row, RowProblems.Report));
+    }
 
     /// <summary>The rows that one input row expands to.</summary>
     /// <param name="report">Gets the problem of a row that gives no rows because a call has failed.</param>
@@ -47,8 +62,11 @@ internal sealed class TableCalls
             report(RowProblems.TakeFailure(row, null));
         }
 
-        return Enumerable.Range(0, count)
-            .Select(index => (object?[])[.. row, .. results.Select(items => index < items.Count ? items[index] : null)]);
+        return Enumerable.Range(0, count).Select(CreateRow);
+
+        // Shorter results are padded with nulls.
+        object?[] CreateRow(int index) =>
+            [.. row, .. results.Select(items => index < items.Count ? items[index] : null)];
     }
 
     private static string NameOf(int index) => $"$T{index}";
@@ -64,7 +82,7 @@ internal sealed class TableCalls
 
         var arguments = call.Arguments.Select(compiler.Compile).ToArray();
         var (function, parameters, result) = functions.Find(call.Name, [.. arguments.Select(argument => argument.Type)], FunctionKind.Table);
-        arguments = [.. arguments.Select((argument, at) => argument.As(parameters[at]))];
+        arguments = [.. arguments.Select((argument, position) => argument.As(parameters[position]))];
         _calls.Add((text, new Compiled(result, row => ExpressionCompiler.Invoke(function, result, arguments, row)) { Source = call }));
         return _calls.Count - 1;
     }

@@ -11,19 +11,18 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
 {
     private const string JoinsRevise = " There, a join with a table is no lookup: it revises its results when the table changes.";
 
-    /// <param name="limit">Why ksqlDB's planner has not taken the query; null if its syntax has decided.</param>
-    /// <exception cref="SqlException">The statement makes no sense.</exception>
+    /// <param name="limit">Why ksqlDB's planner rejected the query; null if its syntax alone requires the view planner.</param>
+    /// <exception cref="SqlException">The statement is invalid.</exception>
     public AddQuery Prepare(CreateView create, SqlException? limit = null)
     {
         var properties = new ViewProperties(create);
         create = create with { Query = properties.Query };
         var partitions = new Dictionary<string, int>();
-        var options = new ViewOptions(PartitionsOf, properties.Grace) { MovesKeys = !create.IsMaterializedView };
+        var options = new ViewOptions(GetPartitionCount, properties.Grace) { MovesKeys = !create.IsMaterializedView };
         var planned = Plan(create, options);
         if (create.IsTable is { } isTable && isTable != planned.Plan.IsTable)
         {
-            var wrong = QueryCreation.WrongKind(planned.Plan.IsTable);
-            throw limit ?? (create.Query.IsPostgres ? new SqlException(wrong.Message + IPostgresViews.Hint + JoinsRevise) : wrong);
+            throw limit ?? CreateWrongKindError(create, planned.Plan.IsTable);
         }
 
         var sink = properties.ApplyTo(planned.ToSource(create.Name, properties.TopicOf(settings), create.Columns)) with
@@ -32,24 +31,16 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
             Text = create.Text,
             View = create.IsMaterializedView ? new ViewDefinition(create.Query.Text) : null,
         };
-        Check(sink, catalog);
-        foreach (var column in create.IsMaterializedView ? [] : sink.Keys.Concat(sink.Values))
-        {
-            SourceCreation.CheckName(column.Name);
-        }
-
-        sink.CheckNesting();
-        sink.Validate();
-        new ColumnInference(host.Schemas).Check(sink);
+        ValidateSink(sink, create.IsMaterializedView);
         // Some mistakes show only when the steps are added, and must not leave a topic behind.
         var topology = planned.Write(sink);
         var sources = planned.Sources.Select(source => catalog.Find(source.Name)).ToList();
-        var widest = sources.Select(source => PartitionsOf(source.Topic)).Append(1).Max();
+        var maxSourcePartitions = sources.Select(source => GetPartitionCount(source.Topic)).Append(1).Max();
         var topicSettings = properties.TopicSettings(sink);
-        var isNew = host.PartitionsOf(sink.Topic) is null;
-        if (isNew)
+        var isNewTopic = host.PartitionsOf(sink.Topic) is null;
+        if (isNewTopic)
         {
-            host.CreateTopic(sink.Topic, properties.Common.Partitions ?? widest, properties.Common.Replicas, topicSettings);
+            host.CreateTopic(sink.Topic, properties.Common.Partitions ?? maxSourcePartitions, properties.Common.Replicas, topicSettings);
         }
 
         sink.RegisterSchemas(onlyFirst: false);
@@ -58,18 +49,28 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
             View = new SavedView(create.Query, options.Grace, options.MovesKeys, partitions, sources.ConvertAll(source => source.Name)),
             PlannedView = (planned, topology),
             Expected = sources.ToDictionary(source => source.Name, source => source.Schema),
-            AdoptedSettings = isNew ? null : topicSettings,
+            AdoptedSettings = isNewTopic ? null : topicSettings,
         };
 
-        int PartitionsOf(string topic) => partitions.TryGetValue(topic, out var count) ? count
-            : partitions[topic] = host.PartitionsOf(topic) ?? throw new SqlException($"The topic {topic}, which the query reads, does not exist.");
+        int GetPartitionCount(string topic)
+        {
+            if (!partitions.TryGetValue(topic, out var count))
+            {
+                count = host.PartitionsOf(topic)
+                    ?? throw new SqlException($"The topic {topic}, which the query reads, does not exist.");
+                partitions[topic] = count;
+            }
+
+            return count;
+        }
     }
 
     /// <summary>A view's records are its rows, so nothing else may write to its topic.</summary>
     /// <exception cref="SqlException">The sink of a query would share its topic with a view.</exception>
     public static void Check(Source sink, Catalog catalog)
     {
-        if (catalog.Sources.Values.Any(other => other.Topic == sink.Topic && other.Name != sink.Name && (sink.IsMaintained || other.IsMaintained)))
+        var othersOnTopic = catalog.Sources.Values.Where(other => other.Topic == sink.Topic && other.Name != sink.Name);
+        if (othersOnTopic.Any(other => sink.IsMaintained || other.IsMaintained))
         {
             throw new SqlException(
                 $"The topic {sink.Topic} belongs to another stream, table or view, and cannot be shared with {sink.Name}. Name another KAFKA_TOPIC.");
@@ -80,15 +81,42 @@ internal sealed class ViewCreation(Catalog catalog, SqlSettings settings, IStrea
     public static CreateSource Check(CreateSource create, Catalog catalog)
     {
         var topic = new SourceProperties(create.Properties).Topic;
-        return create.IsReadOnly || !catalog.Sources.Values.Any(other => other.IsMaintained && other.Topic == topic && other.Name != create.Name)
-            ? create
-            : throw new SqlException(
+        var othersOnTopic = catalog.Sources.Values.Where(other => other.Topic == topic && other.Name != create.Name);
+        if (!create.IsReadOnly && othersOnTopic.Any(other => other.IsMaintained))
+        {
+            var kind = create.IsTable ? "TABLE" : "STREAM";
+            throw new SqlException(
                 $"The topic {topic} holds the rows of a view, which only its query may write. To read it, write CREATE SOURCE "
-                    + $"{(create.IsTable ? "TABLE" : "STREAM")}.");
+                    + $"{kind}.");
+        }
+
+        return create;
     }
 
     public static SqlException TopicHasRecords(Source sink) => new(
         $"The topic {sink.Topic} already has records, which would count as rows of {sink.Name}. Delete the topic, or name another KAFKA_TOPIC.");
+
+    private static SqlException CreateWrongKindError(CreateView create, bool isTable)
+    {
+        var error = QueryCreation.WrongKind(isTable);
+        return create.Query.IsPostgres ? new SqlException(error.Message + IPostgresViews.Hint + JoinsRevise) : error;
+    }
+
+    private void ValidateSink(Source sink, bool isMaterializedView)
+    {
+        Check(sink, catalog);
+        if (!isMaterializedView)
+        {
+            foreach (var column in sink.Keys.Concat(sink.Values))
+            {
+                SourceCreation.CheckName(column.Name);
+            }
+        }
+
+        sink.CheckNesting();
+        sink.Validate();
+        new ColumnInference(host.Schemas).Check(sink);
+    }
 
     private PlannedView Plan(CreateView create, ViewOptions options)
     {

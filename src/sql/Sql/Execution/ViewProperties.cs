@@ -11,6 +11,7 @@ internal sealed partial class ViewProperties
     public const string TimeZone = "TIME_ZONE";
 
     private const string Retention = "RETENTION_MS";
+    private const long MaxGraceMs = 36_500 * TimeSpan.MillisecondsPerDay;
 
     private static readonly string[] OfViews = [GracePeriod, "KAFKA_TOPIC", "PARTITIONS", "REPLICAS", Retention, TimeZone];
     private static readonly string[] OfOthers = [.. OfViews, "FORMAT", "KEY_FORMAT", "VALUE_FORMAT", "VALUE_SCHEMA_FULL_NAME"];
@@ -36,17 +37,49 @@ internal sealed partial class ViewProperties
     public SourceProperties Common { get; }
 
     /// <summary>Null for no limit.</summary>
-    /// <exception cref="SqlException">It is no duration.</exception>
-    public TimeSpan? Grace => Text(GracePeriod) is not { } text ? null
-        : Duration().Match(text) is { Success: true, Groups: var parts }
-            ? TimeSpan.FromMilliseconds(parts["count"].Captures.Zip(parts["unit"].Captures, MillisecondsOf).Sum())
-            : throw SqlError.Of(SqlError.InvalidParameterValue, $"{GracePeriod} takes a duration such as '10 seconds', and not '{text}'.");
+    /// <exception cref="SqlException">The value is not a duration.</exception>
+    public TimeSpan? Grace
+    {
+        get
+        {
+            if (Text(GracePeriod) is not { } text)
+            {
+                return null;
+            }
+
+            var match = Duration().Match(text);
+            if (!match.Success)
+            {
+                throw SqlError.Of(
+                    SqlError.InvalidParameterValue,
+                    $"{GracePeriod} takes a duration such as '10 seconds', and not '{text}'.");
+            }
+
+            var counts = match.Groups["count"].Captures;
+            var units = match.Groups["unit"].Captures;
+            return TimeSpan.FromMilliseconds(counts.Zip(units, MillisecondsOf).Sum());
+        }
+    }
 
     /// <summary>The statement's query, in the time zone that it names.</summary>
     /// <exception cref="SqlException">The query's dialect has no time zone.</exception>
-    public ViewQuery Query => Text(TimeZone) is not { } zone ? _create.Query
-        : _create.Query.IsPostgres ? _create.Query with { TimeZone = zone }
-        : throw new SqlException($"{TimeZone} is for queries in PostgreSQL's dialect, and this one is in ksqlDB's.");
+    public ViewQuery Query
+    {
+        get
+        {
+            if (Text(TimeZone) is not { } zone)
+            {
+                return _create.Query;
+            }
+
+            if (!_create.Query.IsPostgres)
+            {
+                throw new SqlException($"{TimeZone} is for queries in PostgreSQL's dialect, and this one is in ksqlDB's.");
+            }
+
+            return _create.Query with { TimeZone = zone };
+        }
+    }
 
     public string TopicOf(SqlSettings settings) => Common.Topic ?? settings.TopicPrefix + _create.Name;
 
@@ -54,15 +87,21 @@ internal sealed partial class ViewProperties
     public Dictionary<string, string> TopicSettings(Source sink)
     {
         var retention = Text(Retention);
+        var tablePolicy = retention is null ? "compact" : "compact,delete";
         var settings = new Dictionary<string, string>
         {
-            ["cleanup.policy"] = !sink.IsTable ? "delete" : retention is null ? "compact" : "compact,delete",
+            ["cleanup.policy"] = sink.IsTable ? tablePolicy : "delete",
         };
         if (retention is not null)
         {
-            settings["retention.ms"] = long.TryParse(retention, CultureInfo.InvariantCulture, out var ms) && ms >= -1
-                ? retention
-                : throw SqlError.Of(SqlError.InvalidParameterValue, $"{Retention} takes a whole number of milliseconds, and not '{retention}'.");
+            if (!long.TryParse(retention, CultureInfo.InvariantCulture, out var retentionMs) || retentionMs < -1)
+            {
+                throw SqlError.Of(
+                    SqlError.InvalidParameterValue,
+                    $"{Retention} takes a whole number of milliseconds, and not '{retention}'.");
+            }
+
+            settings["retention.ms"] = retention;
         }
         else if (!sink.IsTable && _create.IsMaterializedView)
         {
@@ -77,32 +116,50 @@ internal sealed partial class ViewProperties
     /// <exception cref="SqlException">A format would lose values.</exception>
     public Source ApplyTo(Source sink)
     {
-        if (Common.KeyFormat is { } keys and not "JSON" && (sink.Keys.Count > 0 || (keys != "NONE" && Text("FORMAT") is null)))
+        var keyFormat = Common.KeyFormat;
+        var canIgnoreKeyFormat = sink.Keys.Count == 0 && (keyFormat == "NONE" || Text("FORMAT") is not null);
+        if (keyFormat is not (null or "JSON") && !canIgnoreKeyFormat)
         {
-            throw new SqlException($"The keys of this query are written as JSON, and not as {keys}. Name only the VALUE_FORMAT.");
+            throw new SqlException(
+                $"The keys of this query are written as JSON, and not as {keyFormat}. Name only the VALUE_FORMAT.");
         }
 
-        return Common.ValueFormat switch
+        var valueFormat = Common.ValueFormat ?? "JSON";
+        if (valueFormat != "JSON" && sink.Exact is not null)
         {
-            not (null or "JSON") when sink.Exact is not null => throw new SqlException(
+            throw new SqlException(
                 "Only the VALUE_FORMAT JSON keeps all values of PostgreSQL's types, such as numerics and times with microseconds. Use JSON, "
-                    + "or copy the result into another format with a second query."),
-            null or "JSON" or "JSON_SR" or "AVRO" => sink with { ValueFormat = Common.ValueFormat ?? "JSON", ValueSchema = Common.ValueSchema },
-            var other => throw new SqlException($"This query takes the VALUE_FORMAT JSON, JSON_SR or AVRO, which keep nulls, and not {other}."),
-        };
+                    + "or copy the result into another format with a second query.");
+        }
+
+        if (valueFormat is not ("JSON" or "JSON_SR" or "AVRO"))
+        {
+            throw new SqlException(
+                $"This query takes the VALUE_FORMAT JSON, JSON_SR or AVRO, which keep nulls, and not {valueFormat}.");
+        }
+
+        return sink with { ValueFormat = valueFormat, ValueSchema = Common.ValueSchema };
     }
 
-    private static long MillisecondsOf(Capture count, Capture unit) =>
-        int.Parse(count.ValueSpan, CultureInfo.InvariantCulture) * unit.Value.ToUpperInvariant().TrimEnd('S') switch
+    private static long MillisecondsOf(Capture count, Capture unit)
+    {
+        var unitMs = unit.Value.ToUpperInvariant().TrimEnd('S') switch
         {
             "DAY" => TimeSpan.MillisecondsPerDay,
             "HOUR" => TimeSpan.MillisecondsPerHour,
             "MINUTE" => TimeSpan.MillisecondsPerMinute,
             "SECOND" => TimeSpan.MillisecondsPerSecond,
             _ => 1,
-        } is var ms and <= 36_500 * TimeSpan.MillisecondsPerDay
-            ? ms
-            : throw SqlError.Of(SqlError.InvalidParameterValue, $"{GracePeriod} is at most 36500 days. Leave it out for no limit.");
+        };
+        var durationMs = int.Parse(count.ValueSpan, CultureInfo.InvariantCulture) * unitMs;
+        if (durationMs > MaxGraceMs)
+        {
+            throw SqlError.Of(
+                SqlError.InvalidParameterValue, $"{GracePeriod} is at most 36500 days. Leave it out for no limit.");
+        }
+
+        return durationMs;
+    }
 
     private string? Text(string name) =>
         _create.Properties.GetValueOrDefault(name) is { } value ? Convert.ToString(value, CultureInfo.InvariantCulture) : null;

@@ -10,9 +10,10 @@ internal static class ViewRouting
     /// <returns>Why the query needs the view planner; null if <see cref="Planner"/> runs it, or finds a plain mistake.</returns>
     public static SqlException? FindLimit(Query query, Catalog catalog, FunctionCatalog functions, bool isPush)
     {
-        var sources = query.Joins.Select(join => join.Source).Prepend(query.From).Select(source => catalog.Sources.GetValueOrDefault(source.Name))
-            .OfType<Source>().ToList();
-        if (sources.Count <= query.Joins.Count)
+        var sourceNames = query.Joins.Select(join => join.Source.Name).Prepend(query.From.Name);
+        var sources = sourceNames.Select(name => catalog.Sources.GetValueOrDefault(name)).OfType<Source>().ToList();
+        var hasUnknownSource = sources.Count <= query.Joins.Count;
+        if (hasUnknownSource)
         {
             return null;
         }
@@ -27,12 +28,17 @@ internal static class ViewRouting
             return new SqlException($"{view.Name} has a column with the name of a system column. Select its columns by name.");
         }
 
-        var isTotal = query is { GroupBy: [], Window: null }
+        var isGlobalAggregate = query is { GroupBy: [], Window: null }
             && query.Items.SelectMany(item => item.Value?.All ?? []).Any(functions.IsAggregate);
-        // Not with a join, which would turn from a lookup into one that revises its results.
-        var hasAlias = query.Joins.Count == 0
-            && query.Having?.All.OfType<ColumnReference>().Any(column => query.Items.Any(item => item.Alias == column.Name)) == true;
-        if (query.PartitionBy.Count > 0 || query.Emits == "FINAL" || !(isTotal || hasAlias || HasOtherJoin(query, sources)))
+        // An alias does not reroute a join, which would turn from a lookup into a join that revises its results.
+        var hasAlias = query.Joins.Count == 0 && HasAliasInHaving(query);
+        if (query.PartitionBy.Count > 0 || query.Emits == "FINAL")
+        {
+            return null;
+        }
+
+        var mayNeedViewPlanner = isGlobalAggregate || hasAlias || HasOtherJoin(query, sources);
+        if (!mayNeedViewPlanner)
         {
             return null;
         }
@@ -55,20 +61,50 @@ internal static class ViewRouting
         $"{table.Name} has no key by which a stream could look it up, so a query that reads it gives a table. Write CREATE TABLE … AS, or "
             + "CREATE MATERIALIZED VIEW.");
 
+    private static bool HasAliasInHaving(Query query) => query.Having is { } having
+        && having.All.OfType<ColumnReference>().Any(column => query.Items.Any(item => item.Alias == column.Name));
+
     /// <summary>A view may have such a column as ROWTIME or WINDOWSTART, which a star of <see cref="Planner"/> does not select.</summary>
     private static bool HasSystemNames(Source source) => source.IsMaintained
         && source.Keys.Concat(source.Values).Any(column => QueryRules.IsOfEachRecord(column.Name) || QueryRules.IsBound(column.Name));
 
     /// <summary>Whether a join is neither one of streams WITHIN a time, nor a lookup by a table's key.</summary>
-    private static bool HasOtherJoin(Query query, List<Source> sources) =>
-        sources.DistinctBy(source => source.Name).Count() < sources.Count || query.Joins.Index().Any(join =>
+    private static bool HasOtherJoin(Query query, List<Source> sources)
+    {
+        var hasSelfJoin = sources.DistinctBy(source => source.Name).Count() < sources.Count;
+        if (hasSelfJoin)
         {
-            var clause = join.Item;
-            var right = sources[join.Index + 1];
-            return clause.On is not Binary { Operator: "=" } on || (right.IsTable ? !IsKey(on.Left) && !IsKey(on.Right) : clause.Before is null);
+            return true;
+        }
 
-            bool IsKey(Expression side) =>
-                side is ColumnReference column && right.Keys is [var key] && key.Name == column.Name
-                && (column.Source ?? clause.Source.Known) == clause.Source.Known;
-        });
+        foreach (var (index, join) in query.Joins.Index())
+        {
+            if (join.On is not Binary { Operator: "=" } equality)
+            {
+                return true;
+            }
+
+            var right = sources[index + 1];
+            var isWindowedJoin = !right.IsTable && join.Before is not null;
+            var isLookup = IsPrimaryKey(equality.Left, right, join.Source.Known)
+                || IsPrimaryKey(equality.Right, right, join.Source.Known);
+            if (!isWindowedJoin && !isLookup)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private static bool IsPrimaryKey(Expression expression, Source source, string sourceAlias)
+    {
+        if (expression is not ColumnReference column || source is not { IsTable: true, Keys: [var key] })
+        {
+            return false;
+        }
+
+        var refersToSource = column.Source is null || column.Source == sourceAlias;
+        return refersToSource && key.Name == column.Name;
+    }
 }

@@ -9,8 +9,8 @@ internal readonly record struct WindowedKey(byte[] Key, long Start, long End)
     /// <exception cref="FormatException">The bytes are too few to hold a window.</exception>
     public static WindowedKey Read(byte[] bytes, Parsing.WindowClause window)
     {
-        var own = KeyWindow.Read(bytes, window);
-        return new WindowedKey(bytes[..^KeyWindow.LengthOf(window)], own.Start, own.End);
+        var keyWindow = KeyWindow.Read(bytes, window);
+        return new WindowedKey(bytes[..^KeyWindow.LengthOf(window)], keyWindow.Start, keyWindow.End);
     }
 
     public byte[] Write(Parsing.WindowClause window)

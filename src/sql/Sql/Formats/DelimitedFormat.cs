@@ -23,21 +23,22 @@ internal sealed class DelimitedFormat : RowFormat
             { Length: 1 } => delimiter[0],
             _ => throw new SqlException($"'{delimiter}' cannot separate fields. Give one character, or the word TAB or SPACE."),
         };
-        var wrong = columns.FirstOrDefault(column => column.Type is ArrayType or MapType or StructType);
-        if (wrong is not null)
+        var nestedColumn = columns.FirstOrDefault(column => column.Type is ArrayType or MapType or StructType);
+        if (nestedColumn is not null)
         {
             throw new SqlException(
-                $"DELIMITED has no way to write the {wrong.Type.ToString().Split('<')[0]} in `{wrong.Name}`. Choose a format with nested values, "
+                $"DELIMITED has no way to write the {nestedColumn.Type.ToString().Split('<')[0]} in `{nestedColumn.Name}`. Choose a format with nested values, "
                     + "such as JSON.");
         }
 
         _casts = [.. columns.Select(column => CastFor(column.Type))];
     }
 
-    public override void Write(object?[] value, IBufferWriter<byte> destination) =>
-        Encoding.UTF8.GetBytes(
-            string.Join(_delimiter, value.Select((item, index) => item is null ? "" : Quote(TextOf(item, Columns[index].Type), isFirst: index == 0))),
-            destination);
+    public override void Write(object?[] value, IBufferWriter<byte> destination)
+    {
+        var line = string.Join(_delimiter, value.Select(FormatField));
+        Encoding.UTF8.GetBytes(line, destination);
+    }
 
     public override object?[] Read(ReadOnlySpan<byte> bytes)
     {
@@ -60,24 +61,67 @@ internal sealed class DelimitedFormat : RowFormat
         _ => Casts.Find(SqlType.String, type)!,
     };
 
-    private object? ReadField(string text, int index) =>
-        text.Length == 0 ? null : FieldException.Convert(Columns[index].Name, Columns[index].Type, text, _casts[index]);
+    private object? ReadField(string text, int index)
+    {
+        if (text.Length == 0)
+        {
+            return null;
+        }
+
+        return FieldException.Convert(Columns[index].Name, Columns[index].Type, text, _casts[index]);
+    }
+
+    private string FormatField(object? value, int index)
+    {
+        if (value is null)
+        {
+            return "";
+        }
+
+        var text = TextOf(value, Columns[index].Type);
+        if (!NeedsQuotes(text, isFirst: index == 0))
+        {
+            return text;
+        }
+
+        return $"\"{text.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
+    }
 
     /// <summary>A decimal has all places of its type, as in ksqlDB. In a key it keeps the bytes that earlier versions gave it.</summary>
-    private string TextOf(object value, SqlType type) =>
-        type == SqlType.Date || type == SqlType.Time || type == SqlType.Timestamp ? Convert.ToString(value, CultureInfo.InvariantCulture)!
-            : type is DecimalType digits && !_isKey ? Decimals.TextOf(value, digits.Scale)
-            : Values.TextOf(value, type);
+    private string TextOf(object value, SqlType type)
+    {
+        if (type == SqlType.Date || type == SqlType.Time || type == SqlType.Timestamp)
+        {
+            return Convert.ToString(value, CultureInfo.InvariantCulture)!;
+        }
+
+        if (type is DecimalType decimalType && !_isKey)
+        {
+            return Decimals.TextOf(value, decimalType.Scale);
+        }
+
+        return Values.TextOf(value, type);
+    }
 
     /// <summary>
-    /// Quotes like ksqlDB's CSV library. It also quotes a first field that does not begin with a letter or digit, so -1 becomes "-1".
+    /// Follows ksqlDB's CSV library, which also quotes a first field that does not begin with a letter or digit,
+    /// so -1 becomes "-1".
     /// </summary>
-    private string Quote(string text, bool isFirst)
+    private bool NeedsQuotes(string text, bool isFirst)
     {
-        var isPlain = text.Length == 0 ? !isFirst
-            : (isFirst ? char.IsAsciiLetterOrDigit(text[0]) : text[0] > '#') && text[^1] > ' ' && !text.AsSpan().ContainsAny(_delimiter, '"')
-                && !text.AsSpan().ContainsAny('\n', '\r');
-        return isPlain ? text : $"\"{text.Replace("\"", "\"\"", StringComparison.Ordinal)}\"";
+        if (text.Length == 0)
+        {
+            return isFirst;
+        }
+
+        var hasSafeStart = isFirst ? char.IsAsciiLetterOrDigit(text[0]) : text[0] > '#';
+        var hasSafeEnd = text[^1] > ' ';
+        if (!hasSafeStart || !hasSafeEnd)
+        {
+            return true;
+        }
+
+        return text.AsSpan().ContainsAny(_delimiter, '"') || text.AsSpan().ContainsAny('\n', '\r');
     }
 
     private List<string> Split(string line)
@@ -95,7 +139,9 @@ internal sealed class DelimitedFormat : RowFormat
                 }
                 else if (i + 1 < line.Length && line[i + 1] == '"')
                 {
-                    field.Append(line[++i]);
+                    // A doubled quote stands for one quote.
+                    field.Append('"');
+                    i++;
                 }
                 else
                 {

@@ -19,8 +19,15 @@ internal sealed class FieldException : FormatException
     public static bool IsOfValue(Exception error) => error is FormatException or ArithmeticException or ArgumentException or InvalidCastException;
 
     /// <param name="error">May be about a field within this one.</param>
-    public static FieldException Of(string field, SqlType type, Exception error) =>
-        error is FieldException inner ? new($"{field}->{inner.Field}", inner.Type, inner.InnerException!) : new(field, type, error);
+    public static FieldException Of(string field, SqlType type, Exception error)
+    {
+        if (error is FieldException inner)
+        {
+            return new FieldException($"{field}->{inner.Field}", inner.Type, inner.InnerException!);
+        }
+
+        return new FieldException(field, type, error);
+    }
 
     /// <summary>Converts the value of a field, and names the field if that fails.</summary>
     public static TResult Convert<T, TResult>(string field, SqlType type, T value, Func<T, TResult> convert)

@@ -38,15 +38,26 @@ internal sealed class FlatJson
     }
 
     /// <returns>Null if the names of the columns need escapes, or differ only in case.</returns>
-    public static FlatJson? Of(IReadOnlyList<Column> columns, Func<string, bool>? isNeeded) =>
-        columns.Count == 0 || columns.Any(column => column.Name.AsSpan().ContainsAnyExcept(PlainChars))
-        || columns.DistinctBy(column => column.Name, StringComparer.OrdinalIgnoreCase).Count() < columns.Count
-            ? null
-            : new([.. columns.Select(column => new Field(
-                Encoding.ASCII.GetBytes($"\"{column.Name}\":"),
-                IgnoresCase: !column.Name.Any(char.IsAsciiLetterLower),
-                KindOf(column.Type),
-                isNeeded?.Invoke(column.Name) ?? true))]);
+    public static FlatJson? Of(IReadOnlyList<Column> columns, Func<string, bool>? isNeeded)
+    {
+        if (columns.Count == 0 || columns.Any(column => column.Name.AsSpan().ContainsAnyExcept(PlainChars)))
+        {
+            return null;
+        }
+
+        var distinctNames = columns.DistinctBy(column => column.Name, StringComparer.OrdinalIgnoreCase).Count();
+        if (distinctNames < columns.Count)
+        {
+            return null;
+        }
+
+        var fields = columns.Select(column => new Field(
+            Label: Encoding.ASCII.GetBytes($"\"{column.Name}\":"),
+            IgnoresCase: !column.Name.Any(char.IsAsciiLetterLower),
+            Kind: KindOf(column.Type),
+            IsNeeded: isNeeded?.Invoke(column.Name) ?? true));
+        return new FlatJson([.. fields]);
+    }
 
     /// <returns>Null if it declines.</returns>
     public object?[]? TryRead(ReadOnlySpan<byte> json)
@@ -55,14 +66,14 @@ internal sealed class FlatJson
         for (var i = 0; i < _fields.Length; i++)
         {
             var field = _fields[i];
-            if (json.IsEmpty || json[0] != (i == 0 ? '{' : ','))
+            var separator = i == 0 ? '{' : ',';
+            if (json.IsEmpty || json[0] != separator)
             {
                 return null;
             }
 
             json = AfterSpace(json[1..]);
-            if (!json.StartsWith(field.Label)
-                && !(field.IgnoresCase && json.Length >= field.Label.Length && Ascii.EqualsIgnoreCase(json[..field.Label.Length], field.Label)))
+            if (!StartsWithLabel(json, field))
             {
                 return null;
             }
@@ -87,35 +98,56 @@ internal sealed class FlatJson
         var maxBytes = 1L;
         for (var i = 0; i < _fields.Length; i++)
         {
-            if (row[i] is not (null or long or int or bool) && (row[i] is not string text || text.AsSpan().ContainsAnyExcept(PlainChars)))
+            if (!CanWriteValue(row[i]))
             {
                 return false;
             }
 
-            maxBytes += 1L + _fields[i].Label.Length + MaxScalarBytes + ((row[i] as string)?.Length ?? 0);
+            var textLength = (row[i] as string)?.Length ?? 0;
+            maxBytes += 1L + _fields[i].Label.Length + MaxScalarBytes + textLength;
         }
 
         var json = destination.GetSpan(checked((int)maxBytes));
-        var at = 0;
+        var position = 0;
         for (var i = 0; i < _fields.Length; i++)
         {
-            json[at++] = (byte)(i == 0 ? '{' : ',');
-            at += Copy(_fields[i].Label, json[at..]);
-            at += WriteValue(row[i], json[at..]);
+            json[position++] = (byte)(i == 0 ? '{' : ',');
+            position += Copy(_fields[i].Label, json[position..]);
+            position += WriteValue(row[i], json[position..]);
         }
 
-        json[at++] = (byte)'}';
-        destination.Advance(at);
+        json[position++] = (byte)'}';
+        destination.Advance(position);
         return true;
     }
 
-    private static Kind KindOf(SqlType type) =>
-        type == SqlType.String ? Kind.String
-        : type == SqlType.Boolean ? Kind.Boolean
-        : type == SqlType.Integer || type == SqlType.Date ? Kind.Integer
-        : type == SqlType.Bigint || type == SqlType.Timestamp ? Kind.Bigint
-        : type == SqlType.Double ? Kind.Double
-        : Kind.Other;
+    private static Kind KindOf(SqlType type) => type switch
+    {
+        _ when type == SqlType.String => Kind.String,
+        _ when type == SqlType.Boolean => Kind.Boolean,
+        _ when type == SqlType.Integer || type == SqlType.Date => Kind.Integer,
+        _ when type == SqlType.Bigint || type == SqlType.Timestamp => Kind.Bigint,
+        _ when type == SqlType.Double => Kind.Double,
+        _ => Kind.Other,
+    };
+
+    private static bool CanWriteValue(object? value) => value switch
+    {
+        null or long or int or bool => true,
+        string text => !text.AsSpan().ContainsAnyExcept(PlainChars),
+        _ => false,
+    };
+
+    private static bool StartsWithLabel(ReadOnlySpan<byte> json, Field field)
+    {
+        var label = field.Label;
+        if (json.StartsWith(label))
+        {
+            return true;
+        }
+
+        return field.IgnoresCase && json.Length >= label.Length && Ascii.EqualsIgnoreCase(json[..label.Length], label);
+    }
 
     private static ReadOnlySpan<byte> AfterSpace(ReadOnlySpan<byte> json) => json is [(byte)' ', .. var rest] ? rest : json;
 
@@ -123,33 +155,78 @@ internal sealed class FlatJson
     private static int ReadValue(ReadOnlySpan<byte> json, Field field, out object? value)
     {
         value = null;
+        if (json.StartsWith("null"u8))
+        {
+            return "null".Length;
+        }
+
         switch (field.Kind)
         {
-            case var _ when json.StartsWith("null"u8):
-                return "null".Length;
-            case Kind.String when json is [(byte)'"', .. var rest] && TextLength(rest) is >= 0 and var length:
-                value = field.IsNeeded ? Encoding.UTF8.GetString(rest[..length]) : null;
-                return length + 2;
+            case Kind.String when json is [(byte)'"', .. var afterQuote]:
+                var textLength = TextLength(afterQuote);
+                if (textLength < 0)
+                {
+                    return 0;
+                }
+
+                value = field.IsNeeded ? Encoding.UTF8.GetString(afterQuote[..textLength]) : null;
+                return textLength + 2;
             case Kind.Boolean when json.StartsWith("true"u8):
                 value = True;
                 return "true".Length;
             case Kind.Boolean when json.StartsWith("false"u8):
                 value = False;
                 return "false".Length;
-            case Kind.Bigint when ReadWhole(json, out var number) is > 0 and var length:
-                value = field.IsNeeded ? number : null;
-                return length;
-            case Kind.Integer when ReadWhole(json, out var number) is > 0 and var length && number == (int)number:
-                value = field.IsNeeded ? (int)number : null;
-                return length;
-            case Kind.Double when ReadWhole(json, out _) is > 0 and var whole:
-                var digits = json[whole..] is [(byte)'.', .. var fraction] ? fraction.IndexOfAnyExceptInRange((byte)'0', (byte)'9') : 0;
-                var end = digits > 0 ? whole + 1 + digits : whole;
-                value = field.IsNeeded && Utf8Parser.TryParse(json[..end], out double parsed, out _) ? parsed : null;
-                return end;
+            case Kind.Bigint:
+                var bigintLength = ReadWhole(json, out var bigint);
+                if (bigintLength == 0)
+                {
+                    return 0;
+                }
+
+                value = field.IsNeeded ? bigint : null;
+                return bigintLength;
+            case Kind.Integer:
+                var integerLength = ReadWhole(json, out var integer);
+                if (integerLength == 0 || integer != (int)integer)
+                {
+                    return 0;
+                }
+
+                value = field.IsNeeded ? (int)integer : null;
+                return integerLength;
+            case Kind.Double:
+                return ReadDouble(json, field, out value);
             default:
                 return 0;
         }
+    }
+
+    /// <returns>The length of the integer part and the fraction; 0 to decline.</returns>
+    private static int ReadDouble(ReadOnlySpan<byte> json, Field field, out object? value)
+    {
+        value = null;
+        var length = ReadWhole(json, out _);
+        if (length == 0)
+        {
+            return 0;
+        }
+
+        if (json[length..] is [(byte)'.', .. var fraction])
+        {
+            var fractionDigits = fraction.IndexOfAnyExceptInRange((byte)'0', (byte)'9');
+            if (fractionDigits > 0)
+            {
+                length += 1 + fractionDigits;
+            }
+        }
+
+        if (field.IsNeeded && Utf8Parser.TryParse(json[..length], out double parsed, out _))
+        {
+            value = parsed;
+        }
+
+        return length;
     }
 
     /// <returns>The bytes before the closing quote; -1 to decline.</returns>
@@ -162,21 +239,37 @@ internal sealed class FlatJson
         }
 
         end = json.IndexOfAny((byte)'"', (byte)'\\');
-        return end >= 0 && json[end] == '"' && !json[..end].ContainsAnyInRange((byte)0, (byte)(' ' - 1)) && Utf8.IsValid(json[..end]) ? end : -1;
+        if (end < 0 || json[end] != '"')
+        {
+            return -1;
+        }
+
+        var text = json[..end];
+        var hasControlCharacter = text.ContainsAnyInRange((byte)0, (byte)(' ' - 1));
+        return !hasControlCharacter && Utf8.IsValid(text) ? end : -1;
     }
 
     /// <returns>The length of the sign and the digits; 0 to decline.</returns>
     private static int ReadWhole(ReadOnlySpan<byte> json, out long number)
     {
-        var first = json is [(byte)'-', ..] ? 1 : 0;
-        var end = first;
-        for (number = 0; end < json.Length && char.IsAsciiDigit((char)json[end]) && end - first < MaxDigits; end++)
+        var isNegative = json is [(byte)'-', ..];
+        var firstDigit = isNegative ? 1 : 0;
+        var end = firstDigit;
+        number = 0;
+        while (end < json.Length && char.IsAsciiDigit((char)json[end]) && end - firstDigit < MaxDigits)
         {
             number = (number * 10) + (json[end] - '0');
+            end++;
         }
 
-        number = first == 0 ? number : -number;
-        return end == first || (json[first] == '0' && end > first + 1) ? 0 : end;
+        if (isNegative)
+        {
+            number = -number;
+        }
+
+        var digitCount = end - firstDigit;
+        var hasLeadingZero = digitCount > 1 && json[firstDigit] == '0';
+        return digitCount == 0 || hasLeadingZero ? 0 : end;
     }
 
     private static int WriteValue(object? value, Span<byte> json)
@@ -185,13 +278,17 @@ internal sealed class FlatJson
         {
             case string text:
                 Ascii.FromUtf16(text, json[1..], out _);
-                json[0] = json[text.Length + 1] = (byte)'"';
+                json[0] = (byte)'"';
+                json[text.Length + 1] = (byte)'"';
                 return text.Length + 2;
             case long or int:
-                Utf8Formatter.TryFormat(value is long large ? large : (int)value, json, out var length);
+                var number = value is long bigint ? bigint : (int)value;
+                Utf8Formatter.TryFormat(number, json, out var length);
                 return length;
+            case null:
+                return Copy("null"u8, json);
             default:
-                return Copy(value is null ? "null"u8 : (bool)value ? "true"u8 : "false"u8, json);
+                return Copy((bool)value ? "true"u8 : "false"u8, json);
         }
     }
 

@@ -10,15 +10,19 @@ namespace Milena.Sql.Formats;
 /// <remarks>Simple values are read directly, without building a JSON document, because most records have only simple values.</remarks>
 internal sealed class JsonFormat : RowFormat
 {
-    /// <summary>The records of a topic are mostly alike, so the short way is not tried for this many after it has declined one.</summary>
+    /// <summary>
+    /// The records of a topic are mostly alike, so after <see cref="FlatJson"/> declines one, this many bypass it.
+    /// </summary>
     private const int SkipsAfterDecline = 16;
+
+    private const int MaxColumnsOnStack = 256;
 
     private static readonly JsonWriterOptions Options = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping, SkipValidation = true };
 
     [ThreadStatic]
     private static Utf8JsonWriter? _writer;
 
-    private readonly (JsonEncodedText Text, byte[] Utf8, bool IsUpper, bool IsNeeded, bool IsOnlySpelling)[] _names;
+    private readonly ColumnName[] _names;
     private readonly bool _isKey;
     private readonly FlatJson? _flat;
 
@@ -33,13 +37,12 @@ internal sealed class JsonFormat : RowFormat
         _isKey = isKey;
         IsBare = columns.Count == 1 && !isWrapped;
         _flat = IsBare ? null : FlatJson.Of(columns, isNeeded);
-        _names = [.. columns.Select(column =>
-            (
-                JsonEncodedText.Encode(column.Name, Options.Encoder),
-                Encoding.UTF8.GetBytes(column.Name),
-                column.Name == column.Name.ToUpperInvariant(),
-                isNeeded?.Invoke(column.Name) ?? true,
-                columns.Count(other => other.Name.Equals(column.Name, StringComparison.OrdinalIgnoreCase)) == 1))];
+        _names = [.. columns.Select(column => new ColumnName(
+            Text: JsonEncodedText.Encode(column.Name, Options.Encoder),
+            Utf8: Encoding.UTF8.GetBytes(column.Name),
+            IsUpper: column.Name == column.Name.ToUpperInvariant(),
+            IsNeeded: isNeeded?.Invoke(column.Name) ?? true,
+            IsOnlySpelling: columns.Count(other => other.Name.Equals(column.Name, StringComparison.OrdinalIgnoreCase)) == 1))];
         foreach (var column in columns)
         {
             CheckMaps(column.Type, "A MAP in JSON needs keys of the type STRING");
@@ -57,7 +60,8 @@ internal sealed class JsonFormat : RowFormat
             return;
         }
 
-        var writer = _writer ??= new Utf8JsonWriter(destination, Options);
+        _writer ??= new Utf8JsonWriter(destination, Options);
+        var writer = _writer;
         writer.Reset(destination);
         if (IsBare)
         {
@@ -128,13 +132,14 @@ internal sealed class JsonFormat : RowFormat
         }
 
         // A field with exactly the column's name takes precedence over a field that differs in case.
-        Span<bool> isExact = _names.Length <= 256 ? stackalloc bool[_names.Length] : new bool[_names.Length];
+        Span<bool> isExact = _names.Length <= MaxColumnsOnStack ? stackalloc bool[_names.Length] : new bool[_names.Length];
         var next = 0;
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
-            var column = FindColumn(ref reader, next, out var hasName);
+            var column = FindColumn(ref reader, next, out var isExactMatch);
             reader.Read();
-            if (column < 0 || (isExact[column] && !hasName))
+            var isShadowed = column >= 0 && isExact[column] && !isExactMatch;
+            if (column < 0 || isShadowed)
             {
                 reader.Skip();
                 continue;
@@ -143,7 +148,7 @@ internal sealed class JsonFormat : RowFormat
             var type = Columns[column].Type;
             var isRead = _names[column].IsNeeded || !SqlJsonCodec.IsPlain(ref reader, type);
             row[column] = isRead ? ReadColumn(ref reader, Columns[column]) : null;
-            isExact[column] = hasName;
+            isExact[column] = isExactMatch;
             next = column + 1;
         }
 
@@ -154,12 +159,12 @@ internal sealed class JsonFormat : RowFormat
     /// <param name="next">
     /// The column after the previous match. The search starts there, because most records have their fields in column order.
     /// </param>
-    private int FindColumn(ref Utf8JsonReader reader, int next, out bool hasName)
+    private int FindColumn(ref Utf8JsonReader reader, int next, out bool isExactMatch)
     {
-        if (next < _names.Length && _names[next] is { IsUpper: true, IsOnlySpelling: true, Utf8: var expected } && !reader.ValueIsEscaped
-            && Ascii.EqualsIgnoreCase(reader.ValueSpan, expected))
+        var canIgnoreCase = next < _names.Length && _names[next] is { IsUpper: true, IsOnlySpelling: true };
+        if (canIgnoreCase && !reader.ValueIsEscaped && Ascii.EqualsIgnoreCase(reader.ValueSpan, _names[next].Utf8))
         {
-            hasName = reader.ValueSpan.SequenceEqual(expected);
+            isExactMatch = reader.ValueSpan.SequenceEqual(_names[next].Utf8);
             return next;
         }
 
@@ -168,12 +173,12 @@ internal sealed class JsonFormat : RowFormat
             var column = (next + i) % _names.Length;
             if (reader.ValueTextEquals(_names[column].Utf8))
             {
-                hasName = true;
+                isExactMatch = true;
                 return column;
             }
         }
 
-        hasName = false;
+        isExactMatch = false;
         var name = reader.GetString()!.ToUpperInvariant();
         for (var i = 0; i < _names.Length; i++)
         {
@@ -186,4 +191,8 @@ internal sealed class JsonFormat : RowFormat
 
         return -1;
     }
+
+    /// <param name="IsOnlySpelling">Whether no other column has a name that differs only in case.</param>
+    private readonly record struct ColumnName(
+        JsonEncodedText Text, byte[] Utf8, bool IsUpper, bool IsNeeded, bool IsOnlySpelling);
 }

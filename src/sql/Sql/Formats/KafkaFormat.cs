@@ -7,6 +7,9 @@ namespace Milena.Sql.Formats;
 /// <summary>One column in the form of Kafka's own serializers.</summary>
 internal sealed class KafkaFormat : RowFormat
 {
+    private static readonly SqlType[] SupportedTypes =
+        [SqlType.Integer, SqlType.Bigint, SqlType.Double, SqlType.String, SqlType.Bytes];
+
     private readonly SqlType _type;
 
     /// <exception cref="SqlException">There are several columns, or the type is not simple.</exception>
@@ -22,7 +25,7 @@ internal sealed class KafkaFormat : RowFormat
         }
 
         _type = columns.Count == 0 ? SqlType.Bytes : columns[0].Type;
-        if (_type != SqlType.Integer && _type != SqlType.Bigint && _type != SqlType.Double && _type != SqlType.String && _type != SqlType.Bytes)
+        if (!SupportedTypes.Contains(_type))
         {
             throw new SqlException($"The format KAFKA has no way to write the {_type} in `{columns[0].Name}`. Choose another one, such as JSON.");
         }
@@ -62,7 +65,7 @@ internal sealed class KafkaFormat : RowFormat
             return [];
         }
 
-        return [_type switch
+        object value = _type switch
         {
             _ when _type == SqlType.String => Encoding.UTF8.GetString(bytes),
             _ when _type == SqlType.Bytes => bytes.ToArray(),
@@ -70,6 +73,7 @@ internal sealed class KafkaFormat : RowFormat
             _ when _type == SqlType.Bigint && bytes.Length == sizeof(long) => BinaryPrimitives.ReadInt64BigEndian(bytes),
             _ when _type == SqlType.Double && bytes.Length == sizeof(double) => BinaryPrimitives.ReadDoubleBigEndian(bytes),
             _ => throw FieldException.Of(Columns[0].Name, _type, new FormatException($"{bytes.Length} bytes are no {_type}.")),
-        }];
+        };
+        return [value];
     }
 }

@@ -89,7 +89,8 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
                 break;
             case (JsonForm.Choice, object?[] choice):
                 var chosen = SqlForm.ChosenOf(choice);
-                Write(json, shape.Parts[Math.Max(0, chosen)], chosen < 0 ? null : choice[chosen]);
+                var chosenValue = chosen < 0 ? null : choice[chosen];
+                Write(json, shape.Parts[Math.Max(0, chosen)], chosenValue);
                 break;
             default:
                 SqlJsonCodec.Write(json, value, shape.Type, padsDecimals);
@@ -133,8 +134,12 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
                     chosen++;
                 }
 
-                choice[chosen < choice.Length ? chosen : throw new FormatException("The JSON is none of the schema's alternatives.")] =
-                    Read(shape.Parts[chosen], ref json);
+                if (chosen == choice.Length)
+                {
+                    throw new FormatException("The JSON is none of the schema's alternatives.");
+                }
+
+                choice[chosen] = Read(shape.Parts[chosen], ref json);
                 return choice;
             default:
                 return SqlJsonCodec.Read(ref json, shape.Type);
@@ -148,6 +153,7 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
         var next = 0;
         while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
         {
+            // Most documents have the order of the schema, so the search starts after the previous field.
             var tried = 0;
             while (tried < values.Length && !json.ValueTextEquals(fields[(next + tried) % values.Length].Name))
             {
@@ -161,7 +167,6 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
                 continue;
             }
 
-            // Most documents have the order of the schema.
             var field = (next + tried) % values.Length;
             try
             {
@@ -204,7 +209,12 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
                 }
             }
 
-            map[key ?? throw new FormatException("An entry of the map has no key.")] = value;
+            if (key is null)
+            {
+                throw new FormatException("An entry of the map has no key.");
+            }
+
+            map[key] = value;
         }
 
         if (json.TokenType != JsonTokenType.EndArray)
@@ -227,8 +237,13 @@ internal sealed class JsonDocumentCodec(JsonShape shape, bool padsDecimals) : Sc
             case (JsonForm.Value, JsonTokenType.True or JsonTokenType.False):
                 return shape.Type == SqlType.Boolean;
             case (JsonForm.Value, JsonTokenType.Number):
-                return shape.Type is DecimalType or FloatType || shape.Type == SqlType.Double
-                    || (shape.Type != SqlType.String && shape.Type != SqlType.Boolean && shape.Type != SqlType.Bytes && json.TryGetInt64(out _));
+                if (shape.Type is DecimalType or FloatType || shape.Type == SqlType.Double)
+                {
+                    return true;
+                }
+
+                var isInteger = shape.Type != SqlType.String && shape.Type != SqlType.Boolean && shape.Type != SqlType.Bytes;
+                return isInteger && json.TryGetInt64(out _);
             case (JsonForm.Fields, JsonTokenType.StartObject):
                 while (json.Read() && json.TokenType == JsonTokenType.PropertyName)
                 {

@@ -33,23 +33,40 @@ internal sealed class JsonShapes
     private readonly Dictionary<object, JsonShape> _known = new(ReferenceEqualityComparer.Instance);
 
     /// <exception cref="FormatException">SQL has no such type.</exception>
-    public JsonShape Of(JsonSchemaNode node) => Of(new JsonSchemaTypes(SqlForm.Instance.Rules).Of(node));
+    public JsonShape Of(JsonSchemaNode node) => GetOrCreateShape(new JsonSchemaTypes(SqlForm.Instance.Rules).Of(node));
 
-    private JsonShape Of(DataType type)
+    private JsonShape GetOrCreateShape(DataType type)
     {
         var key = type.Fields.Count > 0 ? type.Fields : (object)type;
-        return _known.TryGetValue(key, out var known) ? known : _known[key] = Make(type);
+        if (!_known.TryGetValue(key, out var shape))
+        {
+            shape = CreateShape(type);
+            _known[key] = shape;
+        }
+
+        return shape;
     }
 
-    private JsonShape Make(DataType type) => type.Kind switch
+    private JsonShape CreateShape(DataType type)
     {
-        DataKind.List when Of(type.Item!) is var item => new(new ArrayType(item.Type), JsonForm.List, item),
-        DataKind.Map when (Of(type.Key!), Of(type.Item!)) is var (key, item) =>
-            new(new MapType(key.Type, item.Type), type.Key!.IsOptional ? JsonForm.Pairs : JsonForm.Members, key, item),
-        DataKind.Struct or DataKind.Choice => new(
-            new StructType([.. type.Fields.Select(field => (field.Name, Of(field.Type).Type))]),
-            type.Kind == DataKind.Struct ? JsonForm.Fields : JsonForm.Choice,
-            [.. type.Fields.Select(field => Of(field.Type) with { AcceptsNull = field.Type.IsOptional })]),
-        _ => new(SqlForm.TypeOf(type)),
-    };
+        switch (type.Kind)
+        {
+            case DataKind.List:
+                var item = GetOrCreateShape(type.Item!);
+                return new JsonShape(new ArrayType(item.Type), JsonForm.List, item);
+            case DataKind.Map:
+                var key = GetOrCreateShape(type.Key!);
+                var value = GetOrCreateShape(type.Item!);
+                var mapForm = type.Key!.IsOptional ? JsonForm.Pairs : JsonForm.Members;
+                return new JsonShape(new MapType(key.Type, value.Type), mapForm, key, value);
+            case DataKind.Struct or DataKind.Choice:
+                var fieldTypes = type.Fields.Select(field => (field.Name, GetOrCreateShape(field.Type).Type));
+                var fieldShapes = type.Fields.Select(
+                    field => GetOrCreateShape(field.Type) with { AcceptsNull = field.Type.IsOptional });
+                var structForm = type.Kind == DataKind.Struct ? JsonForm.Fields : JsonForm.Choice;
+                return new JsonShape(new StructType([.. fieldTypes]), structForm, [.. fieldShapes]);
+            default:
+                return new JsonShape(SqlForm.TypeOf(type));
+        }
+    }
 }

@@ -59,14 +59,14 @@ internal static class KsqlJsonSchemaWriter
                 json.WriteEndObject();
                 json.WriteString(JsonSchemaNames.Type, JsonSchemaNames.Map);
                 break;
-            case DecimalType digits:
+            case DecimalType decimalType:
                 json.WriteString("type", "number");
                 json.WriteString("title", ConnectNames.Decimal);
                 json.WriteNumber("connect.version", 1);
                 json.WriteString(JsonSchemaNames.Type, JsonSchemaNames.Bytes);
                 json.WriteStartObject(JsonSchemaNames.Parameters);
-                json.WriteString(ConnectNames.Scale, digits.Scale.ToString(CultureInfo.InvariantCulture));
-                json.WriteString(ConnectNames.Precision, digits.Precision.ToString(CultureInfo.InvariantCulture));
+                json.WriteString(ConnectNames.Scale, decimalType.Scale.ToString(CultureInfo.InvariantCulture));
+                json.WriteString(ConnectNames.Precision, decimalType.Precision.ToString(CultureInfo.InvariantCulture));
                 json.WriteEndObject();
                 break;
             default:
@@ -89,7 +89,7 @@ internal static class KsqlJsonSchemaWriter
 
     private static void WriteSimple(Utf8JsonWriter json, SqlType type)
     {
-        var (kind, title, mark) = type switch
+        var (jsonType, title, connectType) = type switch
         {
             _ when type == SqlType.Boolean => ("boolean", null, null),
             _ when type == SqlType.String => ("string", null, null),
@@ -101,13 +101,13 @@ internal static class KsqlJsonSchemaWriter
             _ when type == SqlType.Time => ("integer", ConnectNames.Time, "int32"),
             _ => ("integer", (string?)null, (string?)"int32"),
         };
-        json.WriteString("type", kind);
+        json.WriteString("type", jsonType);
         if (title is not null)
         {
             json.WriteString("title", title);
             json.WriteNumber("connect.version", 1);
         }
 
-        json.WriteUnlessNull(JsonSchemaNames.Type, mark);
+        json.WriteUnlessNull(JsonSchemaNames.Type, connectType);
     }
 }
