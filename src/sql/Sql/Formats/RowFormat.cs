@@ -34,11 +34,10 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
             "JSON" => new JsonFormat(columns, isWrapped, place.IsKey),
             "KAFKA" => new KafkaFormat(columns),
             "DELIMITED" => new DelimitedFormat(columns, delimiter, place.IsKey),
-            "NONE" => columns.Count == 0
-                ? new NoFormat()
-                : throw new SqlException(
-                    "The format NONE holds no data, so it cannot have the columns "
-                        + string.Join(", ", columns.Select(column => $"`{column.Name}` {column.Type}"))),
+            "NONE" when columns.Count == 0 => new NoFormat(),
+            "NONE" => throw new SqlException(
+                "The format NONE holds no data, so it cannot have the columns "
+                    + string.Join(", ", columns.Select(column => $"`{column.Name}` {column.Type}"))),
             "AVRO" or "PROTOBUF" or "PROTOBUF_NOSR" or "JSON_SR" => new SchemaBasedFormat(format, columns, isWrapped, place),
             _ => throw new SqlException($"{format} is no format. Use JSON, JSON_SR, AVRO, PROTOBUF, PROTOBUF_NOSR, DELIMITED, KAFKA or NONE."),
         };
@@ -50,9 +49,17 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
     /// <exception cref="SqlException">The format does not support this value, or there is not exactly one column.</exception>
     public static void CheckWrapping(string format, int columns, bool isWrapped)
     {
-        if (format == "NONE" || (format is "DELIMITED" or "KAFKA" && isWrapped) || (format == "PROTOBUF" && !isWrapped))
+        var isSupported = format switch
         {
-            throw new SqlException($"{format} cannot write a single value {(isWrapped ? "inside" : "without")} a record. Remove WRAP_SINGLE_VALUE.");
+            "NONE" => false,
+            "DELIMITED" or "KAFKA" => !isWrapped,
+            "PROTOBUF" => isWrapped,
+            _ => true,
+        };
+        if (!isSupported)
+        {
+            var placement = isWrapped ? "inside" : "without";
+            throw new SqlException($"{format} cannot write a single value {placement} a record. Remove WRAP_SINGLE_VALUE.");
         }
 
         if (columns != 1)
@@ -77,7 +84,12 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
 
                 break;
             case MapType map:
-                CheckMaps(map.Key == SqlType.String ? map.Value : throw new SqlException(message), message);
+                if (map.Key != SqlType.String)
+                {
+                    throw new SqlException(message);
+                }
+
+                CheckMaps(map.Value, message);
                 break;
         }
     }
@@ -92,7 +104,7 @@ internal abstract class RowFormat(IReadOnlyList<Column> columns) : ISerde<object
     }
 }
 
-/// <summary>Keys of a topic. Without key columns, records have none, and those that come are ignored.</summary>
+/// <summary>The keys of a topic. Without key columns, no key is written, and the keys of input records are ignored.</summary>
 /// <param name="window">The window that follows each key; null if there is none.</param>
 internal sealed class KeyFormat(RowFormat rows, WindowClause? window = null) : ISerde<SqlKey>
 {
@@ -100,10 +112,10 @@ internal sealed class KeyFormat(RowFormat rows, WindowClause? window = null) : I
     /// <exception cref="SqlException">A key column contains a map.</exception>
     public static void Check(IReadOnlyList<Column> columns)
     {
-        if (columns.FirstOrDefault(column => HasMap(column.Type)) is { } wrong)
+        if (columns.FirstOrDefault(column => HasMap(column.Type)) is { } mapColumn)
         {
             throw new SqlException(
-                $"The key `{wrong.Name}` has a MAP in its type {wrong.Type}. Equal maps can be written as different bytes, so they cannot be keys: "
+                $"The key `{mapColumn.Name}` has a MAP in its type {mapColumn.Type}. Equal maps can be written as different bytes, so they cannot be keys: "
                     + "use a STRUCT.");
         }
     }
@@ -132,7 +144,7 @@ internal sealed class KeyFormat(RowFormat rows, WindowClause? window = null) : I
             return new SqlKey(rows.Read(bytes));
         }
 
-        var own = KeyWindow.Read(bytes, window);
-        return new SqlKey(rows.Read(bytes[..^KeyWindow.LengthOf(window)]), own);
+        var keyWindow = KeyWindow.Read(bytes, window);
+        return new SqlKey(rows.Read(bytes[..^KeyWindow.LengthOf(window)]), keyWindow);
     }
 }

@@ -12,6 +12,9 @@ namespace Milena.Sql.Formats;
 /// <summary>Values as JSON. Numbers keep their digits: a double has a point, and a decimal its zeros at the end.</summary>
 internal static class SqlJsonCodec
 {
+    /// <summary>A <see cref="decimal"/> holds any number of this many digits.</summary>
+    private const int MaxDecimalDigits = 28;
+
     /// <param name="padsDecimals">
     /// Whether to add the zeros that a <see cref="decimal"/> has no space for. The values of records need them, because Connect's converters take
     /// the scale from the text. Keys must not have them: they keep the bytes that earlier versions have stored.
@@ -33,18 +36,13 @@ internal static class SqlJsonCodec
                 writer.WriteNumberValue(number);
                 break;
             case double number:
-                Write(writer, number);
+                WriteDouble(writer, number);
+                break;
+            case float number when float.IsFinite(number):
+                writer.WriteRawValue(TextOf(number), skipInputValidation: true);
                 break;
             case float number:
-                if (float.IsFinite(number))
-                {
-                    writer.WriteRawValue(TextOf(number), skipInputValidation: true);
-                }
-                else
-                {
-                    writer.WriteStringValue(TextOf(number));
-                }
-
+                writer.WriteStringValue(TextOf(number));
                 break;
             case decimal number when padsDecimals && type is DecimalType digits && number.Scale < digits.Scale:
                 writer.WriteRawValue(Decimals.TextOf(value, digits.Scale), skipInputValidation: true);
@@ -61,31 +59,31 @@ internal static class SqlJsonCodec
             case byte[] bytes:
                 writer.WriteBase64StringValue(bytes);
                 break;
-            case IDictionary<object, object?> map when type is MapType of:
+            case IDictionary<object, object?> map when type is MapType mapType:
                 writer.WriteStartObject();
                 foreach (var (key, item) in map)
                 {
-                    writer.WritePropertyName(Values.TextOf(key, of.Key));
-                    Write(writer, item, of.Value, padsDecimals);
+                    writer.WritePropertyName(Values.TextOf(key, mapType.Key));
+                    Write(writer, item, mapType.Value, padsDecimals);
                 }
 
                 writer.WriteEndObject();
                 break;
-            case object?[] fields when type is StructType of:
+            case object?[] fields when type is StructType structType:
                 writer.WriteStartObject();
-                for (var i = 0; i < of.Fields.Count; i++)
+                for (var i = 0; i < structType.Fields.Count; i++)
                 {
-                    writer.WritePropertyName(of.Fields[i].Name);
-                    Write(writer, fields[i], of.Fields[i].Type, padsDecimals);
+                    writer.WritePropertyName(structType.Fields[i].Name);
+                    Write(writer, fields[i], structType.Fields[i].Type, padsDecimals);
                 }
 
                 writer.WriteEndObject();
                 break;
-            case IList items when type is ArrayType of:
+            case IList items when type is ArrayType arrayType:
                 writer.WriteStartArray();
                 foreach (var item in items)
                 {
-                    Write(writer, item, of.Item, padsDecimals);
+                    Write(writer, item, arrayType.Item, padsDecimals);
                 }
 
                 writer.WriteEndArray();
@@ -96,10 +94,11 @@ internal static class SqlJsonCodec
     }
 
     /// <summary>Writes a double as Java does, always with a decimal point.</summary>
-    private static void Write(Utf8JsonWriter writer, double number)
+    private static void WriteDouble(Utf8JsonWriter writer, double number)
     {
         Span<byte> digits = stackalloc byte[32];
-        if (Math.Abs(number) is >= 1e-3 and < 1e7 && number.TryFormat(digits, out var length, "R", CultureInfo.InvariantCulture))
+        var needsNoExponent = Math.Abs(number) is >= 1e-3 and < 1e7;
+        if (needsNoExponent && number.TryFormat(digits, out var length, "R", CultureInfo.InvariantCulture))
         {
             if (!digits[..length].Contains((byte)'.'))
             {
@@ -128,18 +127,41 @@ internal static class SqlJsonCodec
     {
         JsonTokenType.String => type == SqlType.String && !reader.ValueIsEscaped && Utf8.IsValid(reader.ValueSpan),
         JsonTokenType.True or JsonTokenType.False => type == SqlType.Boolean,
-        JsonTokenType.Number => type == SqlType.Bigint || type == SqlType.Timestamp ? reader.TryGetInt64(out _)
-            : type == SqlType.Integer || type == SqlType.Date ? reader.TryGetInt32(out _)
-            : type is DecimalType digits ? IsShort(reader.ValueSpan) && WholeLength(reader.ValueSpan) < digits.Precision - digits.Scale
-            : type == SqlType.Double,
+        JsonTokenType.Number => CanSkipNumber(ref reader, type),
         _ => false,
     };
 
+    private static bool CanSkipNumber(ref Utf8JsonReader reader, SqlType type)
+    {
+        if (type == SqlType.Bigint || type == SqlType.Timestamp)
+        {
+            return reader.TryGetInt64(out _);
+        }
+
+        if (type == SqlType.Integer || type == SqlType.Date)
+        {
+            return reader.TryGetInt32(out _);
+        }
+
+        if (type is DecimalType decimalType)
+        {
+            var maxIntegerDigits = decimalType.Precision - decimalType.Scale;
+            return IsShort(reader.ValueSpan) && WholeLength(reader.ValueSpan) < maxIntegerDigits;
+        }
+
+        return type == SqlType.Double;
+    }
+
     /// <summary>Whether a <see cref="decimal"/> is sure to hold every digit of a number.</summary>
-    private static bool IsShort(ReadOnlySpan<byte> number) => number.Length <= 28 && !number.ContainsAny((byte)'e', (byte)'E');
+    private static bool IsShort(ReadOnlySpan<byte> number) =>
+        number.Length <= MaxDecimalDigits && !number.ContainsAny((byte)'e', (byte)'E');
 
     /// <summary>The characters before the point. Rounding may add one digit to them.</summary>
-    private static int WholeLength(ReadOnlySpan<byte> number) => number.IndexOf((byte)'.') is >= 0 and var point ? point : number.Length;
+    private static int WholeLength(ReadOnlySpan<byte> number)
+    {
+        var point = number.IndexOf((byte)'.');
+        return point >= 0 ? point : number.Length;
+    }
 
     /// <summary>Reads simple values directly, without building a JSON document, because most records have only simple values.</summary>
     /// <exception cref="FormatException">The JSON is not a value of that type.</exception>
@@ -153,16 +175,19 @@ internal static class SqlJsonCodec
                 return reader.GetString();
             case JsonTokenType.True or JsonTokenType.False when type == SqlType.Boolean:
                 return reader.GetBoolean();
-            case JsonTokenType.Number when (type == SqlType.Integer || type == SqlType.Date) && reader.TryGetInt32(out var whole):
-                return whole;
-            case JsonTokenType.Number when (type == SqlType.Bigint || type == SqlType.Timestamp) && reader.TryGetInt64(out var large):
-                return large;
+            case JsonTokenType.Number when (type == SqlType.Integer || type == SqlType.Date) && reader.TryGetInt32(out var integer):
+                return integer;
+            case JsonTokenType.Number when (type == SqlType.Bigint || type == SqlType.Timestamp) && reader.TryGetInt64(out var bigint):
+                return bigint;
             case JsonTokenType.Number when type == SqlType.Double && reader.TryGetDouble(out var number):
                 return number;
-            case JsonTokenType.Number when type is DecimalType digits:
-                return IsShort(reader.ValueSpan)
-                    ? Decimals.Fit(reader.GetDecimal(), digits)
-                    : Casts.Read(Encoding.UTF8.GetString(reader.ValueSpan), digits);
+            case JsonTokenType.Number when type is DecimalType decimalType:
+                if (IsShort(reader.ValueSpan))
+                {
+                    return Decimals.Fit(reader.GetDecimal(), decimalType);
+                }
+
+                return Casts.Read(Encoding.UTF8.GetString(reader.ValueSpan), decimalType);
             default:
                 using (var document = JsonDocument.ParseValue(ref reader))
                 {
@@ -181,9 +206,9 @@ internal static class SqlJsonCodec
 
         switch (type)
         {
-            case StructType fields:
+            case StructType structType:
                 var root = Expect(json, JsonValueKind.Object, type);
-                return fields.Fields.Select(field => Find(root, field.Name) is { } found ? ReadField(found, field.Name, field.Type) : null).ToArray();
+                return structType.Fields.Select(field => ReadField(root, field.Name, field.Type)).ToArray();
             case ArrayType array:
                 return Expect(json, JsonValueKind.Array, type).EnumerateArray().Select(item => Read(item, array.Item)).ToList();
             case MapType map:
@@ -191,7 +216,8 @@ internal static class SqlJsonCodec
                 var entries = new Dictionary<object, object?>();
                 foreach (var entry in Expect(json, JsonValueKind.Object, type).EnumerateObject())
                 {
-                    entries[Casts.Find(SqlType.String, map.Key)!(entry.Name)!] = Read(entry.Value, map.Value);
+                    var castKey = Casts.Find(SqlType.String, map.Key)!;
+                    entries[castKey(entry.Name)!] = Read(entry.Value, map.Value);
                 }
 
                 return entries;
@@ -201,17 +227,51 @@ internal static class SqlJsonCodec
                 return Number(json, type, text => float.Parse(text, CultureInfo.InvariantCulture));
         }
 
-        // Cast each number to object. Otherwise the conditional operator would convert all of them to double.
-        return type == SqlType.String ? TextOf(json)
-            : type == SqlType.Boolean ? json.ValueKind is JsonValueKind.True or JsonValueKind.False ? json.GetBoolean() : throw Wrong(json, type)
-            : type == SqlType.Bytes ? Convert.FromBase64String(Expect(json, JsonValueKind.String, type).GetString()!)
-            : type == SqlType.Double ? (object)Number(json, type, text => double.Parse(text, CultureInfo.InvariantCulture))
-            : type == SqlType.Bigint || type == SqlType.Timestamp ? (object)Whole<long>(json, type)
-            : (object)Whole<int>(json, type);
+        return ReadScalar(json, type);
     }
 
-    private static object? ReadField(JsonElement json, string name, SqlType type)
+    private static object ReadScalar(JsonElement json, SqlType type)
     {
+        if (type == SqlType.String)
+        {
+            return TextOf(json);
+        }
+
+        if (type == SqlType.Boolean)
+        {
+            if (json.ValueKind is not (JsonValueKind.True or JsonValueKind.False))
+            {
+                throw Wrong(json, type);
+            }
+
+            return json.GetBoolean();
+        }
+
+        if (type == SqlType.Bytes)
+        {
+            return Convert.FromBase64String(Expect(json, JsonValueKind.String, type).GetString()!);
+        }
+
+        if (type == SqlType.Double)
+        {
+            return Number(json, type, text => double.Parse(text, CultureInfo.InvariantCulture));
+        }
+
+        if (type == SqlType.Bigint || type == SqlType.Timestamp)
+        {
+            return Whole<long>(json, type);
+        }
+
+        return Whole<int>(json, type);
+    }
+
+    private static object? ReadField(JsonElement parent, string name, SqlType type)
+    {
+        if (Find(parent, name) is not { } json)
+        {
+            return null;
+        }
+
         try
         {
             return Read(json, type);
@@ -229,9 +289,13 @@ internal static class SqlJsonCodec
         {
             try
             {
-                return json.ValueKind == JsonValueKind.String
-                    ? T.Parse(text, CultureInfo.InvariantCulture)
-                    : T.CreateChecked(decimal.Truncate(decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture)));
+                if (json.ValueKind == JsonValueKind.String)
+                {
+                    return T.Parse(text, CultureInfo.InvariantCulture);
+                }
+
+                var number = decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture);
+                return T.CreateChecked(decimal.Truncate(number));
             }
             catch (OverflowException e)
             {
@@ -261,8 +325,8 @@ internal static class SqlJsonCodec
     private static string TextOf(JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.String => json.GetString()!,
-        JsonValueKind.Array =>
-            $"[{string.Join(", ", json.EnumerateArray().Select(item => item.ValueKind == JsonValueKind.Null ? "null" : TextOf(item)))}]",
+        JsonValueKind.Null => "null",
+        JsonValueKind.Array => $"[{string.Join(", ", json.EnumerateArray().Select(item => TextOf(item)))}]",
         JsonValueKind.Object => WithoutSpaces(json),
         _ => json.GetRawText(),
     };

@@ -23,9 +23,15 @@ internal sealed record AggregateCall(
 {
     /// <summary>An argument that must be a positive integer literal.</summary>
     /// <exception cref="SqlException">The argument is not an integer literal, or is below 1.</exception>
-    public int CountAt(int index) => Literals[index] is int count and > 0
-        ? count
-        : throw new SqlException($"Argument {index + 1} of {Name} has to be a number of at least 1, and no expression.");
+    public int CountAt(int index)
+    {
+        if (Literals[index] is not int count || count <= 0)
+        {
+            throw new SqlException($"Argument {index + 1} of {Name} has to be a number of at least 1, and no expression.");
+        }
+
+        return count;
+    }
 
     public bool FlagAt(int index)
     {

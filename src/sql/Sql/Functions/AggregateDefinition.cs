@@ -22,14 +22,18 @@ internal sealed record AggregateDefinition(
             .Where(entry => entry.Distance is not null)
             .OrderBy(entry => entry.Distance)
             .FirstOrDefault();
-        var aggregate = best.Make?.Invoke(new AggregateCall(Name, types, literals, settings))
-            ?? throw FunctionCatalog.Rejection(Name, types, Forms.Select(form => form.Signature));
+        if (best.Make is null)
+        {
+            throw FunctionCatalog.Rejection(Name, types, Forms.Select(form => form.Signature));
+        }
+
+        var aggregate = best.Make(new AggregateCall(Name, types, literals, settings));
         if (types.All(Sizes.IsFixed))
         {
             return aggregate;
         }
 
-        // The owner of the state counts it.
+        // The result is the state, whose owner accounts for its memory.
         var guard = new CallGuard(Growth.Usual) { CountsResults = false };
         Func<object?[], object?, object?> add = (row, state) => aggregate.Add(state, row);
         return aggregate with { Add = (state, row) => guard.Call(row, state, add) };

@@ -48,8 +48,14 @@ internal static class BytesFunctions
 
         var parts = new List<object?>();
         var start = 0;
-        while (delimiter.Length > 0 && bytes.AsSpan(start).IndexOf(delimiter) is >= 0 and var length)
+        while (delimiter.Length > 0)
         {
+            var length = bytes.AsSpan(start).IndexOf(delimiter);
+            if (length < 0)
+            {
+                break;
+            }
+
             parts.Add(bytes[start..(start + length)]);
             start += length + delimiter.Length;
         }
@@ -58,9 +64,9 @@ internal static class BytesFunctions
         return parts;
     }
 
-    private static void AddNumber(FunctionCatalog catalog, string name, string description, string type, int size, Func<byte[], object> read)
+    private static void AddNumber(FunctionCatalog catalog, string name, string description, string type, int size, Func<byte[], object> readBigEndian)
     {
-        object Read(byte[] bytes, string order)
+        object ReadNumber(byte[] bytes, string order)
         {
             if (bytes.Length != size)
             {
@@ -69,28 +75,39 @@ internal static class BytesFunctions
 
             return order.ToUpperInvariant() switch
             {
-                "BIG_ENDIAN" => read(bytes),
-                "LITTLE_ENDIAN" => read([.. bytes.Reverse()]),
+                "BIG_ENDIAN" => readBigEndian(bytes),
+                "LITTLE_ENDIAN" => readBigEndian([.. bytes.Reverse()]),
                 _ => throw new ArgumentException($"The order of bytes is BIG_ENDIAN or LITTLE_ENDIAN, and not '{order}'."),
             };
         }
 
         catalog.Define(name, description, category: "CONVERSIONS")
-            .Form($"bytes BYTES -> {type}", arguments => Read((byte[])arguments[0]!, "BIG_ENDIAN"))
-            .Form($"bytes BYTES, order STRING -> {type}", arguments => Read((byte[])arguments[0]!, (string)arguments[1]!));
+            .Form($"bytes BYTES -> {type}", arguments => ReadNumber((byte[])arguments[0]!, "BIG_ENDIAN"))
+            .Form($"bytes BYTES, order STRING -> {type}", arguments => ReadNumber((byte[])arguments[0]!, (string)arguments[1]!));
     }
 
     private static string Encode(string text, string from, string to)
     {
         if (from.Equals("hex", StringComparison.OrdinalIgnoreCase))
         {
-            text = text.StartsWith("0x", StringComparison.Ordinal) ? (text.Length % 2 == 1 ? "0" : "") + text[2..]
-                : text.Length > 2 && text[0] is 'x' or 'X' && text[1] == '\'' && text[^1] == '\'' ? text[2..^1]
-                : text;
+            text = ExtractHexDigits(text);
         }
 
         var result = TextOf(BytesOf(text, from), to);
         return to.Equals("hex", StringComparison.OrdinalIgnoreCase) ? result.ToLowerInvariant() : result;
+    }
+
+    /// <summary>Accepts <c>0x1F</c>, <c>x'1F'</c> and bare digits.</summary>
+    private static string ExtractHexDigits(string text)
+    {
+        if (text.StartsWith("0x", StringComparison.Ordinal))
+        {
+            var digits = text[2..];
+            return digits.Length % 2 == 1 ? "0" + digits : digits;
+        }
+
+        var isQuoted = text is ['x' or 'X', '\'', .., '\''];
+        return isQuoted ? text[2..^1] : text;
     }
 
     private static byte[] BytesOf(string text, string encoding) => encoding.ToUpperInvariant() switch

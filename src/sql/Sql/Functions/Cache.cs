@@ -17,9 +17,9 @@ internal sealed class Cache<T>(Func<string, T> make)
 
     public T Get(string text)
     {
-        if (_values.TryGetValue(text, out var known))
+        if (_values.TryGetValue(text, out var cached))
         {
-            return known;
+            return cached;
         }
 
         CallGuard.Reserve(CharacterBytes * Math.Min(text.Length, MaxLength));
@@ -30,12 +30,15 @@ internal sealed class Cache<T>(Func<string, T> make)
             return make(text);
         }
 
-        if (Interlocked.Add(ref _totalLength, text.Length) > MaxTotalLength || _values.Count >= Capacity)
+        var totalLength = Interlocked.Add(ref _totalLength, text.Length);
+        if (totalLength > MaxTotalLength || _values.Count >= Capacity)
         {
             _values.Clear();
             Volatile.Write(ref _totalLength, text.Length);
         }
 
-        return _values[text] = make(text);
+        var value = make(text);
+        _values[text] = value;
+        return value;
     }
 }

@@ -27,14 +27,12 @@ internal static class CollectionFunctions
         catalog.Define("ARRAY_CONCAT", "The items of one array, and those of another behind them.")
             .Form(
                 "items ARRAY<T>, others ARRAY<T> -> ARRAY<T>",
-                arguments => arguments[0] is null ? arguments[1]
-                    : arguments[1] is null ? arguments[0]
-                    : Items(arguments[0]).Concat(Items(arguments[1])).ToList(),
+                arguments => ConcatArrays(arguments[0], arguments[1]),
                 takesNull: true);
         catalog.Define("ARRAY_REMOVE", "An array without all items that are the same as a value.")
             .Form(
                 "items ARRAY<T>, item T -> ARRAY<T>",
-                arguments => arguments[0] is null ? null : Items(arguments[0]).Where(item => !Values.AreEqual(item, arguments[1])).ToList(),
+                arguments => RemoveItem(arguments[0], arguments[1]),
                 takesNull: true);
         catalog.Define("ARRAY_MAX", "The largest item of an array; nulls are ignored.")
             .Form(
@@ -63,6 +61,11 @@ internal static class CollectionFunctions
                 takesNull: true);
         catalog.Define("AS_VALUE", "The same value. It copies a key column into the value of a record.")
             .Form("key T -> T", arguments => arguments[0]);
+        DefineLambdaFunctions(catalog);
+    }
+
+    private static void DefineLambdaFunctions(FunctionCatalog catalog)
+    {
         catalog.Define("TRANSFORM", "Each item of an array, or each key and value of a map, as functions change it.", category: "LAMBDA")
             .Form("items ARRAY<T>, change (T) => U -> ARRAY<U>", arguments => Items(arguments[0]).ConvertAll(item => Collect(arguments[1], item)))
             .Form(
@@ -81,15 +84,11 @@ internal static class CollectionFunctions
             category: "LAMBDA")
             .Form(
                 "items ARRAY<T>, start S, next (S, T) => S -> S",
-                arguments => arguments[0] is null || arguments[1] is null
-                    ? arguments[1]
-                    : Items(arguments[0]).Aggregate(arguments[1], (state, item) => Call(arguments[2], state, item)),
+                arguments => ReduceArray(arguments[0], arguments[1], arguments[2]),
                 takesNull: true)
             .Form(
                 "map MAP<K, V>, start S, next (S, K, V) => S -> S",
-                arguments => arguments[0] is null || arguments[1] is null
-                    ? arguments[1]
-                    : MapFunctions.InOrder(arguments[0]).Aggregate(arguments[1], (state, entry) => Call(arguments[2], state, entry.Key, entry.Value)),
+                arguments => ReduceMap(arguments[0], arguments[1], arguments[2]),
                 takesNull: true);
     }
 
@@ -98,7 +97,7 @@ internal static class CollectionFunctions
     /// <summary>Calls a lambda.</summary>
     public static object? Call(object? function, params object?[] arguments) => ((Func<object?[], object?>)function!)(arguments);
 
-    /// <summary>Calls a lambda whose results are all kept.</summary>
+    /// <summary>Calls a lambda whose results are all kept, and reserves the memory of the result.</summary>
     public static object? Collect(object? function, params object?[] arguments)
     {
         var result = Call(function, arguments);
@@ -106,13 +105,72 @@ internal static class CollectionFunctions
         return result;
     }
 
+    private static object? ConcatArrays(object? first, object? second)
+    {
+        if (first is null || second is null)
+        {
+            return first ?? second;
+        }
+
+        return Items(first).Concat(Items(second)).ToList();
+    }
+
+    private static List<object?>? RemoveItem(object? items, object? unwanted)
+    {
+        if (items is null)
+        {
+            return null;
+        }
+
+        return Items(items).Where(item => !Values.AreEqual(item, unwanted)).ToList();
+    }
+
+    private static object? ReduceArray(object? items, object? state, object? reducer)
+    {
+        if (items is null || state is null)
+        {
+            return state;
+        }
+
+        foreach (var item in Items(items))
+        {
+            state = Call(reducer, state, item);
+        }
+
+        return state;
+    }
+
+    private static object? ReduceMap(object? map, object? state, object? reducer)
+    {
+        if (map is null || state is null)
+        {
+            return state;
+        }
+
+        foreach (var (key, value) in MapFunctions.InOrder(map))
+        {
+            state = Call(reducer, state, key, value);
+        }
+
+        return state;
+    }
+
     private static string? Join(object? items, SqlType? type, string delimiter)
     {
-        var item = (type as ArrayType)?.Item ?? SqlType.String;
-        return items is null ? null
-            : item.IsNumber || item == SqlType.String || item == SqlType.Boolean
-                ? TextFunctions.Join(delimiter, [.. Items(items).Select(entry => entry is null ? "null" : Values.TextOf(entry, item))])
-            : throw new ArgumentException($"ARRAY_JOIN takes texts, numbers and Booleans, and not {item}.");
+        if (items is null)
+        {
+            return null;
+        }
+
+        var itemType = (type as ArrayType)?.Item ?? SqlType.String;
+        var isSupported = itemType.IsNumber || itemType == SqlType.String || itemType == SqlType.Boolean;
+        if (!isSupported)
+        {
+            throw new ArgumentException($"ARRAY_JOIN takes texts, numbers and Booleans, and not {itemType}.");
+        }
+
+        var texts = Items(items).Select(item => item is null ? "null" : Values.TextOf(item, itemType));
+        return TextFunctions.Join(delimiter, [.. texts]);
     }
 
     private static List<object?>? Sort(List<object?> items, string direction)
@@ -130,7 +188,8 @@ internal static class CollectionFunctions
     {
         var start = (from ?? 1) - 1;
         var end = to ?? items.Count;
-        return start < 0 || end > items.Count || start > end ? null : items[start..end];
+        var isOutOfRange = start < 0 || end > items.Count || start > end;
+        return isOutOfRange ? null : items[start..end];
     }
 
     private sealed class ValueComparer : IEqualityComparer<object?>

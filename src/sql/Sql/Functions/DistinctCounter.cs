@@ -6,16 +6,23 @@ namespace Milena.Sql.Functions;
 
 /// <summary>
 /// Counts distinct strings in 16 KB. Up to 2,047 strings, it keeps their hashes and counts exactly. Then it becomes a HyperLogLog, which keeps the
-/// longest run of zeros seen in each of 16,384 groups of hashes.
+/// longest run of zeros seen in each of 16,384 registers. The length of the state tells the two forms apart.
 /// </summary>
 internal static class DistinctCounter
 {
     private const int GroupBits = 14;
     private const int Groups = 1 << GroupBits;
     private const int HashSize = sizeof(ulong);
+    private const ulong FnvOffsetBasis = 14695981039346656037UL;
+    private const ulong FnvPrime = 1099511628211UL;
+
+    /// <summary>HyperLogLog's constant alpha for this number of registers.</summary>
+    private const double BiasCorrection = 0.7213 / (1 + (1.079 / Groups));
+
+    private const double LinearCountingLimit = 2.5 * Groups;
 
     /// <param name="state">Not modified.</param>
-    public static byte[] Add(byte[] state, string text) => Add(state, HashOf(text));
+    public static byte[] Add(byte[] state, string text) => AddHash(state, HashOf(text));
 
     /// <summary>The state for the union of both sets.</summary>
     public static byte[] Merge(byte[] left, byte[] right)
@@ -26,9 +33,9 @@ internal static class DistinctCounter
         }
 
         var (larger, smaller) = left.Length >= right.Length ? (left, right) : (right, left);
-        for (var at = 0; at < smaller.Length; at += HashSize)
+        for (var position = 0; position < smaller.Length; position += HashSize)
         {
-            larger = Add(larger, BinaryPrimitives.ReadUInt64BigEndian(smaller.AsSpan(at)));
+            larger = AddHash(larger, BinaryPrimitives.ReadUInt64BigEndian(smaller.AsSpan(position)));
         }
 
         return larger;
@@ -41,70 +48,77 @@ internal static class DistinctCounter
             return state.Length / HashSize;
         }
 
-        var estimate = 0.7213 / (1 + (1.079 / Groups)) * Groups * Groups / state.Sum(run => Math.Pow(2, -run));
-        var empty = state.Count(run => run == 0);
-        // For small counts, the number of empty groups gives a better estimate (linear counting).
-        return (long)Math.Round(estimate <= 2.5 * Groups && empty > 0 ? Groups * Math.Log((double)Groups / empty) : estimate);
+        var estimate = BiasCorrection * Groups * Groups / state.Sum(run => Math.Pow(2, -run));
+        var emptyRegisters = state.Count(run => run == 0);
+        // For small counts, the number of empty registers gives a better estimate (linear counting).
+        if (estimate <= LinearCountingLimit && emptyRegisters > 0)
+        {
+            estimate = Groups * Math.Log((double)Groups / emptyRegisters);
+        }
+
+        return (long)Math.Round(estimate);
     }
 
-    private static byte[] Add(byte[] state, ulong hash)
+    private static byte[] AddHash(byte[] state, ulong hash)
     {
         if (state.Length == Groups)
         {
             return WithHash(state, hash);
         }
 
-        for (var at = 0; at < state.Length; at += HashSize)
+        for (var position = 0; position < state.Length; position += HashSize)
         {
-            if (BinaryPrimitives.ReadUInt64BigEndian(state.AsSpan(at)) == hash)
+            if (BinaryPrimitives.ReadUInt64BigEndian(state.AsSpan(position)) == hash)
             {
                 return state;
             }
         }
 
-        var longer = new byte[state.Length + HashSize];
-        state.CopyTo(longer, 0);
-        BinaryPrimitives.WriteUInt64BigEndian(longer.AsSpan(state.Length), hash);
-        if (longer.Length < Groups)
+        var hashes = new byte[state.Length + HashSize];
+        state.CopyTo(hashes, 0);
+        BinaryPrimitives.WriteUInt64BigEndian(hashes.AsSpan(state.Length), hash);
+        if (hashes.Length < Groups)
         {
-            return longer;
+            return hashes;
         }
 
-        var groups = new byte[Groups];
-        for (var at = 0; at < longer.Length; at += HashSize)
+        var registers = new byte[Groups];
+        for (var position = 0; position < hashes.Length; position += HashSize)
         {
-            Note(groups, BinaryPrimitives.ReadUInt64BigEndian(longer.AsSpan(at)));
+            Note(registers, BinaryPrimitives.ReadUInt64BigEndian(hashes.AsSpan(position)));
         }
 
-        return groups;
+        return registers;
     }
 
-    private static byte[] WithHash(byte[] groups, ulong hash)
+    private static byte[] WithHash(byte[] registers, ulong hash)
     {
-        var changed = (byte[])groups.Clone();
-        return Note(changed, hash) ? changed : groups;
+        var changed = (byte[])registers.Clone();
+        return Note(changed, hash) ? changed : registers;
     }
 
-    private static bool Note(byte[] groups, ulong hash)
+    private static bool Note(byte[] registers, ulong hash)
     {
-        var group = (int)(hash >> (64 - GroupBits));
-        var run = (byte)(BitOperations.LeadingZeroCount((hash << GroupBits) | (1UL << (GroupBits - 1))) + 1);
-        if (groups[group] >= run)
+        var index = (int)(hash >> (64 - GroupBits));
+        // The added bit ends the run when all remaining bits of the hash are zero.
+        var remainingBits = (hash << GroupBits) | (1UL << (GroupBits - 1));
+        var run = (byte)(BitOperations.LeadingZeroCount(remainingBits) + 1);
+        if (registers[index] >= run)
         {
             return false;
         }
 
-        groups[group] = run;
+        registers[index] = run;
         return true;
     }
 
     /// <summary>FNV-1a with an extra mixing step. The hash must be the same on every machine, because it is stored in the state.</summary>
     private static ulong HashOf(string text)
     {
-        var hash = 14695981039346656037UL;
+        var hash = FnvOffsetBasis;
         foreach (var value in Encoding.UTF8.GetBytes(text))
         {
-            hash = unchecked((hash ^ value) * 1099511628211UL);
+            hash = unchecked((hash ^ value) * FnvPrime);
         }
 
         hash = unchecked((hash ^ (hash >> 33)) * 0xff51afd7ed558ccdUL);

@@ -60,34 +60,32 @@ internal sealed class FunctionCatalog
     public IDialect Dialect { get; private init; } = KsqlDialect.Instance;
 
     /// <summary>All functions, including aggregate functions, ordered by name.</summary>
-    public IEnumerable<FunctionDescription> Descriptions =>
-        _byName.Values.Select(definition =>
-            new FunctionDescription(definition.Name, definition.Kind, definition.Category, definition.Description,
-                [.. definition.Forms.Select(form => form.Signature)], definition.Origin))
-            .Concat(
-                _aggregates.Values.Select(aggregate =>
-                    new FunctionDescription(
-                        aggregate.Name, FunctionKind.Aggregate, aggregate.Category, aggregate.Description,
-                        [.. aggregate.Forms.Select(form => form.Signature)], aggregate.Origin)))
-            .OrderBy(function => function.Name, StringComparer.Ordinal);
+    public IEnumerable<FunctionDescription> Descriptions => _byName.Values.Select(DescribeFunction)
+        .Concat(_aggregates.Values.Select(DescribeAggregate))
+        .OrderBy(function => function.Name, StringComparer.Ordinal);
 
     public FunctionCatalog With(IReadOnlyDictionary<string, string> settings) => new(_byName, _aggregates) { Settings = settings };
 
     public FunctionCatalog With(IDialect dialect) => new(_byName, _aggregates) { Settings = Settings, Dialect = dialect };
 
     /// <summary>A catalog with additional functions. Their names must be new.</summary>
-    public FunctionCatalog With(IEnumerable<Definition> functions, IEnumerable<AggregateDefinition> aggregates) =>
-        new(_byName.Values.Concat(functions).ToDictionary(definition => definition.Name),
-            _aggregates.Values.Concat(aggregates).ToDictionary(aggregate => aggregate.Name))
-        {
-            Settings = Settings
-        };
+    public FunctionCatalog With(IEnumerable<Definition> functions, IEnumerable<AggregateDefinition> aggregates)
+    {
+        var allFunctions = _byName.Values.Concat(functions).ToDictionary(definition => definition.Name);
+        var allAggregates = _aggregates.Values.Concat(aggregates).ToDictionary(aggregate => aggregate.Name);
+        return new FunctionCatalog(allFunctions, allAggregates) { Settings = Settings };
+    }
 
     /// <summary>Defines a function. Add its overloads to the result.</summary>
     /// <param name="description">For users, in one or two sentences.</param>
     /// <param name="category">Null for the category that is currently being added.</param>
-    public Definition Define(string name, string description, FunctionKind kind = FunctionKind.Scalar, string? category = null) =>
-        _byName[name] = new Definition(name, description, kind, category ?? _category);
+    public Definition Define(
+        string name, string description, FunctionKind kind = FunctionKind.Scalar, string? category = null)
+    {
+        var definition = new Definition(name, description, kind, category ?? _category);
+        _byName[name] = definition;
+        return definition;
+    }
 
     public IExpressionCompiler CreateCompiler(Scope scope) => Dialect.CreateCompiler(scope, this);
 
@@ -117,7 +115,12 @@ internal sealed class FunctionCatalog
     {
         if (!_byName.TryGetValue(name, out var definition))
         {
-            throw HasAggregate(name) ? new SqlException($"The aggregate function {name} cannot stand here.") : Unknown(name);
+            if (HasAggregate(name))
+            {
+                throw new SqlException($"The aggregate function {name} cannot stand here.");
+            }
+
+            throw Unknown(name);
         }
 
         if (definition.Kind != kind)
@@ -126,26 +129,10 @@ internal sealed class FunctionCatalog
                 $"The table function {name} can only stand in the SELECT of a query on a stream, and not within another table function.");
         }
 
-        var best = default(Function);
-        var bestBound = default(Dictionary<string, SqlType>);
-        var distance = int.MaxValue;
-        foreach (var form in definition.Forms)
-        {
-            if (form.Signature.Match(arguments, out var bound) is { } found && found < distance)
-            {
-                best = form;
-                bestBound = bound;
-                distance = found;
-            }
-        }
-
-        if (best is null)
-        {
-            throw Rejection(name, arguments, definition.Forms.Select(form => form.Signature));
-        }
-
-        IReadOnlyList<SqlType> parameters = [.. arguments.Select((_, index) => Signature.Bind(best.Signature.ParameterAt(index), bestBound!))];
-        var result = best.ResultOf?.Invoke(arguments) ?? Signature.Bind(best.Signature.Result, bestBound!);
+        var (best, bindings) = FindBestOverload(definition, arguments);
+        IReadOnlyList<SqlType> parameters =
+            [.. arguments.Select((_, index) => Signature.Bind(best.Signature.ParameterAt(index), bindings))];
+        var result = best.ResultOf?.Invoke(arguments) ?? Signature.Bind(best.Signature.Result, bindings);
         if (best.Prepare is { } prepare)
         {
             var call = prepare(parameters);
@@ -161,17 +148,66 @@ internal sealed class FunctionCatalog
     /// <exception cref="SqlException">An expression calls a function that does not exist.</exception>
     public void CheckNames(IEnumerable<Expression> expressions)
     {
-        if (!Dialect.Rules.HasOwnFunctions
-            && expressions.SelectMany(expression => expression.All).OfType<Call>().FirstOrDefault(call => !Has(call.Name)) is { } unknown)
+        if (Dialect.Rules.HasOwnFunctions)
+        {
+            return;
+        }
+
+        var calls = expressions.SelectMany(expression => expression.All).OfType<Call>();
+        if (calls.FirstOrDefault(call => !Has(call.Name)) is { } unknown)
         {
             throw Unknown(unknown.Name);
         }
     }
 
     /// <summary>The error for arguments that match no overload. It lists the valid signatures.</summary>
-    public static SqlException Rejection(string name, IEnumerable<SqlType?> arguments, IEnumerable<Signature> forms) => new(
-        $"{name} has no form that takes ({string.Join(", ", arguments.Select(type => type?.ToString() ?? "NULL"))}). Its forms are: "
-            + $"{string.Join("; ", forms.Select(form => form.TextOf(name)))}");
+    public static SqlException Rejection(string name, IEnumerable<SqlType?> arguments, IEnumerable<Signature> forms)
+    {
+        var argumentTypes = string.Join(", ", arguments.Select(type => type?.ToString() ?? "NULL"));
+        var signatures = string.Join("; ", forms.Select(form => form.TextOf(name)));
+        return new SqlException($"{name} has no form that takes ({argumentTypes}). Its forms are: {signatures}");
+    }
+
+    /// <returns>The closest overload, and the types that its type variables are bound to.</returns>
+    private static (Function Overload, Dictionary<string, SqlType> Bindings) FindBestOverload(
+        Definition definition, IReadOnlyList<SqlType?> arguments)
+    {
+        Function? best = null;
+        Dictionary<string, SqlType>? bestBindings = null;
+        var bestDistance = int.MaxValue;
+        foreach (var form in definition.Forms)
+        {
+            if (form.Signature.Match(arguments, out var bindings) is { } distance && distance < bestDistance)
+            {
+                best = form;
+                bestBindings = bindings;
+                bestDistance = distance;
+            }
+        }
+
+        if (best is null)
+        {
+            throw Rejection(definition.Name, arguments, definition.Forms.Select(form => form.Signature));
+        }
+
+        return (best, bestBindings!);
+    }
+
+    private static FunctionDescription DescribeFunction(Definition definition) => new(
+        definition.Name,
+        definition.Kind,
+        definition.Category,
+        definition.Description,
+        [.. definition.Forms.Select(form => form.Signature)],
+        definition.Origin);
+
+    private static FunctionDescription DescribeAggregate(AggregateDefinition aggregate) => new(
+        aggregate.Name,
+        FunctionKind.Aggregate,
+        aggregate.Category,
+        aggregate.Description,
+        [.. aggregate.Forms.Select(form => form.Signature)],
+        aggregate.Origin);
 
     private static FunctionCatalog Create()
     {
@@ -190,10 +226,10 @@ internal sealed class FunctionCatalog
         return catalog;
     }
 
-    private void Add(string category, Action<FunctionCatalog> add)
+    private void Add(string category, Action<FunctionCatalog> defineFunctions)
     {
         _category = category;
-        add(this);
+        defineFunctions(this);
     }
 
     private SqlException Unknown(string name) =>

@@ -17,25 +17,46 @@ internal static class JsonFunctions
         catalog.Define("JSON_ARRAY_CONTAINS", "Whether the array of a JSON text has a value of the same type.")
             .Form("json STRING, value T -> BOOLEAN", arguments => arguments[0] is string text && Contains(text, arguments[1]), takesNull: true);
         catalog.Define("JSON_ARRAY_LENGTH", "The number of items in the array of a JSON text; null where it is no array.")
-            .Form(
-                "json STRING -> INTEGER",
-                arguments => JsonTexts.Parse((string)arguments[0]!) is { ValueKind: JsonValueKind.Array } array ? array.GetArrayLength() : null);
+            .Form("json STRING -> INTEGER", arguments => GetArrayLength((string)arguments[0]!));
         catalog.Define(
             "JSON_CONCAT", "Joins JSON texts: objects into one object, where the last value of a name counts, and all else into one array.")
             .Form("first STRING, texts STRING... -> STRING", arguments => Concat([.. arguments.Select(text => JsonTexts.Parse((string)text!))]));
         catalog.Define("JSON_ITEMS", "The items in the array of a JSON text, each as JSON.")
-            .Form("json STRING -> ARRAY<STRING>", arguments => JsonTexts.Parse((string)arguments[0]!) is { ValueKind: JsonValueKind.Array } array
-                ? array.EnumerateArray().Select(item => (object?)JsonTexts.TextOf(item)).ToList()
-                : throw new FormatException("JSON_ITEMS needs a JSON array."));
+            .Form("json STRING -> ARRAY<STRING>", arguments => GetItems((string)arguments[0]!));
         catalog.Define("JSON_KEYS", "The names in the object of a JSON text; null where it is no object.")
-            .Form("json STRING -> ARRAY<STRING>", arguments => JsonTexts.Parse((string)arguments[0]!) is { ValueKind: JsonValueKind.Object } fields
-                ? fields.EnumerateObject().Select(field => (object?)field.Name).Distinct().ToList() : null);
+            .Form("json STRING -> ARRAY<STRING>", arguments => GetKeys((string)arguments[0]!));
         catalog.Define("JSON_RECORDS", "The names and values in the object of a JSON text as a map of texts; null where it is no object.")
-            .Form(
-                "json STRING -> MAP<STRING, STRING>",
-                arguments => JsonTexts.Parse((string)arguments[0]!) is { ValueKind: JsonValueKind.Object } fields ? Records(fields) : null);
+            .Form("json STRING -> MAP<STRING, STRING>", arguments => GetRecords((string)arguments[0]!));
         catalog.Define("TO_JSON_STRING", "Any value as JSON. Names are sorted; dates and times are texts, and bytes base64.")
             .FormOfTypes("value T -> STRING", types => arguments => ToJson(arguments[0], types[0]), takesNull: true);
+    }
+
+    private static int? GetArrayLength(string text)
+    {
+        var json = JsonTexts.Parse(text);
+        return json.ValueKind == JsonValueKind.Array ? json.GetArrayLength() : null;
+    }
+
+    private static List<object?> GetItems(string text)
+    {
+        var json = JsonTexts.Parse(text);
+        if (json.ValueKind != JsonValueKind.Array)
+        {
+            throw new FormatException("JSON_ITEMS needs a JSON array.");
+        }
+
+        return json.EnumerateArray().Select(item => (object?)JsonTexts.TextOf(item)).ToList();
+    }
+
+    private static List<object?>? GetKeys(string text)
+    {
+        var json = JsonTexts.Parse(text);
+        if (json.ValueKind != JsonValueKind.Object)
+        {
+            return null;
+        }
+
+        return json.EnumerateObject().Select(field => (object?)field.Name).Distinct().ToList();
     }
 
     private static string ToJson(object? value, SqlType? type)
@@ -48,8 +69,13 @@ internal static class JsonFunctions
     {
         foreach (var name in path)
         {
-            if (json.ValueKind == JsonValueKind.Array && int.TryParse(name, out var index) && index >= 0 && index < json.GetArrayLength())
+            if (json.ValueKind == JsonValueKind.Array && int.TryParse(name, out var index))
             {
+                if (index < 0 || index >= json.GetArrayLength())
+                {
+                    return null;
+                }
+
                 json = json[index];
             }
             else if (json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var field))
@@ -62,8 +88,15 @@ internal static class JsonFunctions
             }
         }
 
-        return json.ValueKind switch { JsonValueKind.Undefined => null, JsonValueKind.String => json.GetString(), _ => JsonTexts.TextOf(json) };
+        return ToUnquotedText(json);
     }
+
+    private static string? ToUnquotedText(JsonElement json) => json.ValueKind switch
+    {
+        JsonValueKind.Undefined => null,
+        JsonValueKind.String => json.GetString(),
+        _ => JsonTexts.TextOf(json),
+    };
 
     private static bool IsJson(string text)
     {
@@ -93,47 +126,56 @@ internal static class JsonFunctions
     private static bool IsSame(JsonElement json, object? value) => value switch
     {
         null => json.ValueKind == JsonValueKind.Null,
-        bool flag => json.ValueKind == (flag ? JsonValueKind.True : JsonValueKind.False),
+        true => json.ValueKind == JsonValueKind.True,
+        false => json.ValueKind == JsonValueKind.False,
         string text => json.ValueKind == JsonValueKind.String && json.GetString() == text,
-        int or long =>
-            json.ValueKind == JsonValueKind.Number && json.TryGetInt64(out var number) && !IsFraction(json) && number == Convert.ToInt64(value, null),
+        int or long when json.ValueKind == JsonValueKind.Number =>
+            json.TryGetInt64(out var number) && !IsFraction(json) && number == Convert.ToInt64(value, null),
         double number => json.ValueKind == JsonValueKind.Number && IsFraction(json) && json.GetDouble().Equals(number),
         _ => false,
     };
 
     private static bool IsFraction(JsonElement number) => number.GetRawText().AsSpan().ContainsAny('.', 'e', 'E');
 
-    private static string? Concat(IReadOnlyList<JsonElement> texts)
+    private static string? Concat(IReadOnlyList<JsonElement> documents)
     {
-        if (texts.Any(json => json.ValueKind == JsonValueKind.Undefined))
+        if (documents.Any(json => json.ValueKind == JsonValueKind.Undefined))
         {
             return null;
         }
 
-        if (texts.Any(json => json.ValueKind != JsonValueKind.Object))
+        if (documents.Any(json => json.ValueKind != JsonValueKind.Object))
         {
-            return $"[{string.Join(
-                ',',
-                texts.SelectMany(json => json.ValueKind == JsonValueKind.Array ? json.EnumerateArray().AsEnumerable() : [json])
-                    .Select(JsonTexts.TextOf))}]";
+            var items = documents.SelectMany(FlattenArray).Select(JsonTexts.TextOf);
+            return $"[{string.Join(',', items)}]";
         }
 
         // The dictionary keeps the names in the order of their first occurrence.
         var fields = new Dictionary<string, JsonElement>();
-        foreach (var field in texts.SelectMany(json => json.EnumerateObject()))
+        foreach (var field in documents.SelectMany(json => json.EnumerateObject()))
         {
             fields[field.Name] = field.Value;
         }
 
-        return $"{{{string.Join(',', fields.Select(field => $"{JsonTexts.Quote(field.Key)}:{JsonTexts.TextOf(field.Value)}"))}}}";
+        var members = fields.Select(field => $"{JsonTexts.Quote(field.Key)}:{JsonTexts.TextOf(field.Value)}");
+        return $"{{{string.Join(',', members)}}}";
     }
 
-    private static Dictionary<object, object?> Records(JsonElement fields)
+    private static IEnumerable<JsonElement> FlattenArray(JsonElement json) =>
+        json.ValueKind == JsonValueKind.Array ? json.EnumerateArray().AsEnumerable() : [json];
+
+    private static Dictionary<object, object?>? GetRecords(string text)
     {
-        var records = new Dictionary<object, object?>();
-        foreach (var field in fields.EnumerateObject())
+        var json = JsonTexts.Parse(text);
+        if (json.ValueKind != JsonValueKind.Object)
         {
-            records[field.Name] = field.Value.ValueKind == JsonValueKind.String ? field.Value.GetString() : JsonTexts.TextOf(field.Value);
+            return null;
+        }
+
+        var records = new Dictionary<object, object?>();
+        foreach (var field in json.EnumerateObject())
+        {
+            records[field.Name] = ToUnquotedText(field.Value);
         }
 
         return records;

@@ -22,7 +22,13 @@ internal static class JsonTexts
         {
             var reader = new Utf8JsonReader(Encoding.UTF8.GetBytes(text));
             var json = JsonElement.ParseValue(ref reader);
-            return text.Contains("\\ud", StringComparison.OrdinalIgnoreCase) ? Checked(json) : json;
+            var mayHaveSurrogates = text.Contains("\\ud", StringComparison.OrdinalIgnoreCase);
+            if (mayHaveSurrogates)
+            {
+                Checked(json);
+            }
+
+            return json;
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
@@ -33,7 +39,7 @@ internal static class JsonTexts
     public static string TextOf(JsonElement json) => json.ValueKind switch
     {
         JsonValueKind.Array => $"[{string.Join(',', json.EnumerateArray().Select(TextOf))}]",
-        JsonValueKind.Object => $"{{{string.Join(',', json.EnumerateObject().Select(field => $"{Quote(field.Name)}:{TextOf(field.Value)}"))}}}",
+        JsonValueKind.Object => $"{{{string.Join(',', json.EnumerateObject().Select(FormatProperty))}}}",
         JsonValueKind.String => Quote(json.GetString()!),
         _ => json.GetRawText(),
     };
@@ -42,9 +48,9 @@ internal static class JsonTexts
     {
         (null, _) or (_, null) => "null",
         (IList items, ArrayType array) => $"[{string.Join(',', items.Cast<object?>().Select(item => TextOf(item, array.Item)))}]",
-        (IDictionary<object, object?> map, MapType of) =>
-            Fields(map.Select(entry => (Values.TextOf(entry.Key, of.Key), TextOf(entry.Value, of.Value)))),
-        (object?[] fields, StructType of) => Fields(of.Fields.Select((field, index) => (field.Name, TextOf(fields[index], field.Type)))),
+        (IDictionary<object, object?> map, MapType mapType) =>
+            Fields(map.Select(entry => (Values.TextOf(entry.Key, mapType.Key), TextOf(entry.Value, mapType.Value)))),
+        (object?[] fields, StructType structType) => Fields(structType.Fields.Select((field, index) => (field.Name, TextOf(fields[index], field.Type)))),
         (bool or int or long, _) when type == SqlType.Boolean || type.IsNumber => Values.TextOf(value, type),
         (_, DecimalType) => Values.TextOf(value, type),
         (double number, _) when double.IsFinite(number) => Values.TextOf(number),
@@ -62,65 +68,104 @@ internal static class JsonTexts
     /// <exception cref="FormatException">The path is invalid.</exception>
     public static IReadOnlyList<string> PathOf(string path)
     {
-        var wrong = new FormatException($"Invalid JSON path: '{path}'. It looks like $.items[0].name.");
-        var names = new List<string>();
         if (!path.StartsWith('$'))
         {
-            throw wrong;
+            throw CreateInvalidPathError(path);
         }
 
-        var at = 1;
-        while (at < path.Length)
+        var names = new List<string>();
+        var position = 1;
+        while (position < path.Length)
         {
-            var isSubscript = path[at] == '[';
-            if (!isSubscript && path[at] != '.')
+            var separator = path[position];
+            position++;
+            var name = separator switch
             {
-                throw wrong;
-            }
-
-            at++;
-            var name = new StringBuilder();
-            if (isSubscript && at < path.Length && path[at] == '"')
-            {
-                for (at++; at < path.Length && path[at] != '"'; at++)
-                {
-                    at += path[at] == '\\' ? 1 : 0;
-                    name.Append(at < path.Length ? path[at] : throw wrong);
-                }
-
-                at++;
-            }
-            else
-            {
-                while (at < path.Length && (char.IsLetterOrDigit(path[at]) || path[at] == '_' || (!isSubscript && path[at] is ':' or '@')))
-                {
-                    name.Append(path[at++]);
-                }
-
-                if (name.Length == 0)
-                {
-                    throw wrong;
-                }
-            }
-
-            names.Add(name.ToString());
-            if (isSubscript && (at >= path.Length || path[at++] != ']'))
-            {
-                throw wrong;
-            }
+                '.' => ReadUnquotedName(path, ref position, allowedSymbols: "_:@"),
+                '[' => ReadSubscript(path, ref position),
+                _ => throw CreateInvalidPathError(path),
+            };
+            names.Add(name);
         }
 
         return names;
     }
 
-    /// <summary>Checks for escaped unpaired surrogates. The parser accepts them, and they fail only when the string is read.</summary>
-    /// <exception cref="InvalidOperationException">The JSON contains an unpaired surrogate.</exception>
-    private static JsonElement Checked(JsonElement json)
+    private static string ReadSubscript(string path, ref int position)
     {
-        _ = TextOf(json);
-        return json;
+        string name;
+        if (position < path.Length && path[position] == '"')
+        {
+            name = ReadQuotedName(path, ref position);
+        }
+        else
+        {
+            name = ReadUnquotedName(path, ref position, allowedSymbols: "_");
+        }
+
+        if (position >= path.Length || path[position] != ']')
+        {
+            throw CreateInvalidPathError(path);
+        }
+
+        position++;
+        return name;
     }
 
-    private static string Fields(IEnumerable<(string Name, string Value)> fields) =>
-        $"{{{string.Join(',', fields.OrderBy(field => field.Name, StringComparer.Ordinal).Select(field => $"{Quote(field.Name)}:{field.Value}"))}}}";
+    /// <param name="position">Moves from the opening quote to the character after the closing quote.</param>
+    private static string ReadQuotedName(string path, ref int position)
+    {
+        var name = new StringBuilder();
+        position++;
+        while (position < path.Length && path[position] != '"')
+        {
+            if (path[position] == '\\')
+            {
+                position++;
+            }
+
+            if (position >= path.Length)
+            {
+                throw CreateInvalidPathError(path);
+            }
+
+            name.Append(path[position]);
+            position++;
+        }
+
+        position++;
+        return name.ToString();
+    }
+
+    private static string ReadUnquotedName(string path, ref int position, ReadOnlySpan<char> allowedSymbols)
+    {
+        var start = position;
+        while (position < path.Length && (char.IsLetterOrDigit(path[position]) || allowedSymbols.Contains(path[position])))
+        {
+            position++;
+        }
+
+        if (position == start)
+        {
+            throw CreateInvalidPathError(path);
+        }
+
+        return path[start..position];
+    }
+
+    private static FormatException CreateInvalidPathError(string path) =>
+        new($"Invalid JSON path: '{path}'. It looks like $.items[0].name.");
+
+    /// <summary>Checks for escaped unpaired surrogates. The parser accepts them, and they fail only when the string is read.</summary>
+    /// <exception cref="InvalidOperationException">The JSON contains an unpaired surrogate.</exception>
+    private static void Checked(JsonElement json) => _ = TextOf(json);
+
+    private static string FormatProperty(JsonProperty property) => $"{Quote(property.Name)}:{TextOf(property.Value)}";
+
+    private static string Fields(IEnumerable<(string Name, string Value)> fields)
+    {
+        var members = fields.OrderBy(field => field.Name, StringComparer.Ordinal)
+            .Select(field => $"{Quote(field.Name)}:{field.Value}");
+        return $"{{{string.Join(',', members)}}}";
+    }
 }

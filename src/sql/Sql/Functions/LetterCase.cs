@@ -19,35 +19,55 @@ internal static class LetterCase
 
     public static string Upper(string text) => Replace(text, Uppers).ToUpperInvariant();
 
-    public static string Lower(string text) =>
-        Replace(text.Contains('Σ', StringComparison.Ordinal) ? WithLastSigmas(text) : text, Lowers).ToLowerInvariant();
+    public static string Lower(string text)
+    {
+        if (text.Contains('Σ', StringComparison.Ordinal))
+        {
+            text = WithLastSigmas(text);
+        }
 
-    private static string Replace(string text, Dictionary<char, string> letters) =>
-        System.Text.Ascii.IsValid(text) || !text.Any(letters.ContainsKey)
-            ? text
-            : string.Concat(text.Select(letter => letters.GetValueOrDefault(letter) ?? letter.ToString()));
+        return Replace(text, Lowers).ToLowerInvariant();
+    }
+
+    private static string Replace(string text, Dictionary<char, string> letters)
+    {
+        if (System.Text.Ascii.IsValid(text) || !text.Any(letters.ContainsKey))
+        {
+            return text;
+        }
+
+        return string.Concat(text.Select(letter => letters.GetValueOrDefault(letter) ?? letter.ToString()));
+    }
 
     /// <summary>Converts a sigma at the end of a word to the final sigma, unless it is the word's only letter.</summary>
-    private static string WithLastSigmas(string text) => string.Create(text.Length, text, (result, from) =>
+    private static string WithLastSigmas(string text) => string.Create(text.Length, text, (result, source) =>
     {
-        for (var i = 0; i < from.Length; i++)
+        for (var i = 0; i < source.Length; i++)
         {
-            result[i] = from[i] == 'Σ' && HasLetter(from, i, -1) && !HasLetter(from, i, 1) ? 'ς' : from[i];
+            var isFinalSigma = source[i] == 'Σ' && HasLetter(source, i, step: -1) && !HasLetter(source, i, step: 1);
+            result[i] = isFinalSigma ? 'ς' : source[i];
         }
     });
 
     /// <summary>Whether the next character in this direction is a cased letter, ignoring accents and apostrophes.</summary>
-    private static bool HasLetter(string text, int at, int step)
+    private static bool HasLetter(string text, int index, int step)
     {
-        do
+        for (var i = index + step; i >= 0 && i < text.Length; i += step)
         {
-            at += step;
+            if (!IsCaseIgnorable(text[i]))
+            {
+                return IsCasedLetter(text[i]);
+            }
         }
-        while (at >= 0 && at < text.Length
-            && (text[at] is '\'' or '’' or '.' or ':'
-                || char.GetUnicodeCategory(text[at]) is UnicodeCategory.NonSpacingMark or UnicodeCategory.Format or UnicodeCategory.ModifierSymbol));
-        return at >= 0 && at < text.Length
-            && char.GetUnicodeCategory(text[at])
-                is UnicodeCategory.UppercaseLetter or UnicodeCategory.LowercaseLetter or UnicodeCategory.TitlecaseLetter;
+
+        return false;
     }
+
+    private static bool IsCaseIgnorable(char character) =>
+        character is '\'' or '’' or '.' or ':'
+        || char.GetUnicodeCategory(character)
+            is UnicodeCategory.NonSpacingMark or UnicodeCategory.Format or UnicodeCategory.ModifierSymbol;
+
+    private static bool IsCasedLetter(char character) => char.GetUnicodeCategory(character)
+        is UnicodeCategory.UppercaseLetter or UnicodeCategory.LowercaseLetter or UnicodeCategory.TitlecaseLetter;
 }

@@ -15,55 +15,55 @@ internal static class ListAggregates
         return new Aggregate(
             type,
             type,
-            new List<object?>(),
-            (state, row) => Items(state).Count >= limit || (isDistinct && Items(state).Exists(item => Values.AreEqual(item, row[0])))
-                ? state
-                : new List<object?>([.. Items(state), row[0]]),
-            isDistinct
-                ? null
-                : (state, row) => Items(state).FindLastIndex(item => Values.AreEqual(item, row[0])) is >= 0 and var index
-                    ? Items(state).Where((_, at) => at != index).ToList()
-                    : state,
-            state => state,
-            (left, right) => Items(left)
-                .Concat(isDistinct ? Items(right).Where(item => !Items(left).Exists(known => Values.AreEqual(known, item))) : Items(right))
-                .Take(limit)
-                .ToList());
-    }
+            Initial: new List<object?>(),
+            Add: AddValue,
+            Remove: isDistinct ? null : RemoveLastOccurrence,
+            Finish: state => state,
+            Merge: (left, right) => ConcatStates(left, right, isDistinct).Take(limit).ToList());
 
-    public static Aggregate CountDistinct(SqlType type) => new(
-        SqlType.Bytes,
-        SqlType.Bigint,
-        Array.Empty<byte>(),
-        (state, row) => row[0] is null ? state : DistinctCounter.Add((byte[])state!, TextOf(row[0]!, type)),
-        null,
-        state => DistinctCounter.Count((byte[])state!),
-        (left, right) => DistinctCounter.Merge((byte[])left!, (byte[])right!));
-
-    public static Aggregate Histogram()
-    {
-        var type = new MapType(SqlType.String, SqlType.Bigint);
-        Func<object?, object?[], object?> Change(long by) => (state, row) =>
+        object? AddValue(object? state, object?[] row)
         {
-            var counts = (Dictionary<object, object?>)state!;
-            if (row[0] is not { } text || (!counts.ContainsKey(text) && (by < 0 || counts.Count >= MaxTexts)))
+            if (Items(state).Count >= limit)
             {
                 return state;
             }
 
-            var changed = new Dictionary<object, object?>(counts);
-            var count = ((long?)counts.GetValueOrDefault(text) ?? 0) + by;
-            changed[text] = count;
-            if (count < 1)
+            var isDuplicate = isDistinct && ContainsValue(state, row[0]);
+            return isDuplicate ? state : new List<object?>([.. Items(state), row[0]]);
+        }
+
+        static object? RemoveLastOccurrence(object? state, object?[] row)
+        {
+            var lastIndex = Items(state).FindLastIndex(item => Values.AreEqual(item, row[0]));
+            if (lastIndex < 0)
             {
-                changed.Remove(text);
+                return state;
             }
 
-            return changed;
-        };
-        object? Merge(object? left, object? right) =>
-            ((Dictionary<object, object?>)right!).Aggregate(left, (state, entry) => Change((long)entry.Value!)(state, [entry.Key]));
-        return new Aggregate(type, type, new Dictionary<object, object?>(), Change(1), Change(-1), state => state, Merge);
+            return Items(state).Where((_, index) => index != lastIndex).ToList();
+        }
+    }
+
+    public static Aggregate CountDistinct(SqlType type) => new(
+        State: SqlType.Bytes,
+        Result: SqlType.Bigint,
+        Initial: Array.Empty<byte>(),
+        Add: (state, row) => row[0] is null ? state : DistinctCounter.Add((byte[])state!, TextOf(row[0]!, type)),
+        Remove: null,
+        Finish: state => DistinctCounter.Count((byte[])state!),
+        Merge: (left, right) => DistinctCounter.Merge((byte[])left!, (byte[])right!));
+
+    public static Aggregate Histogram()
+    {
+        var type = new MapType(SqlType.String, SqlType.Bigint);
+        return new Aggregate(
+            type,
+            type,
+            Initial: new Dictionary<object, object?>(),
+            Add: (state, row) => AddToHistogram(state, row[0], 1),
+            Remove: (state, row) => AddToHistogram(state, row[0], -1),
+            Finish: state => state,
+            Merge: MergeHistograms);
     }
 
     /// <summary>TOPK. With additional columns, each item is a struct of all the columns.</summary>
@@ -75,13 +75,21 @@ internal static class ListAggregates
         }
 
         var count = call.CountAt(call.Types.Count - 1);
-        var columns = call.Types.Count - 1;
-        var isStruct = columns > 1;
-        var item = isStruct
-            ? new StructType([.. call.Types.Take(columns).Select((type, index) => (index == 0 ? "sort_col" : $"col{index - 1}", type))])
-            : call.Types[0];
-        object Sorted(object? one) => isStruct ? ((object?[])one!)[0]! : one!;
-        return Largest(item, count, Sorted, row => isStruct ? row[..columns] : row[0], isDistinct: false);
+        var columnCount = call.Types.Count - 1;
+        if (columnCount == 1)
+        {
+            return Largest(call.Types[0], count, item => item!, row => row[0], isDistinct: false);
+        }
+
+        static string GetFieldName(int index) => index == 0 ? "sort_col" : $"col{index - 1}";
+
+        var fields = call.Types.Take(columnCount).Select((type, index) => (GetFieldName(index), type));
+        return Largest(
+            new StructType([.. fields]),
+            count,
+            getSortKey: item => ((object?[])item!)[0]!,
+            createItem: row => row[..columnCount],
+            isDistinct: false);
     }
 
     public static Aggregate TopDistinct(AggregateCall call) =>
@@ -92,22 +100,82 @@ internal static class ListAggregates
 
     private static List<object?> Items(object? state) => (List<object?>)state!;
 
-    private static Aggregate Largest(SqlType item, int count, Func<object?, object> sorted, Func<object?[], object?> make, bool isDistinct)
+    private static bool ContainsValue(object? state, object? value) =>
+        Items(state).Exists(item => Values.AreEqual(item, value));
+
+    private static IEnumerable<object?> ConcatStates(object? left, object? right, bool isDistinct)
     {
-        var list = new ArrayType(item);
+        IEnumerable<object?> added = Items(right);
+        if (isDistinct)
+        {
+            added = added.Where(item => !ContainsValue(left, item));
+        }
+
+        return Items(left).Concat(added);
+    }
+
+    private static object? AddToHistogram(object? state, object? text, long delta)
+    {
+        if (text is null)
+        {
+            return state;
+        }
+
+        var counts = (Dictionary<object, object?>)state!;
+        var canAddEntry = delta >= 0 && counts.Count < MaxTexts;
+        if (!counts.ContainsKey(text) && !canAddEntry)
+        {
+            return state;
+        }
+
+        var changed = new Dictionary<object, object?>(counts);
+        var count = ((long?)counts.GetValueOrDefault(text) ?? 0) + delta;
+        changed[text] = count;
+        if (count < 1)
+        {
+            changed.Remove(text);
+        }
+
+        return changed;
+    }
+
+    private static object? MergeHistograms(object? left, object? right)
+    {
+        var merged = left;
+        foreach (var (text, count) in (Dictionary<object, object?>)right!)
+        {
+            merged = AddToHistogram(merged, text, (long)count!);
+        }
+
+        return merged;
+    }
+
+    private static Aggregate Largest(
+        SqlType itemType, int count, Func<object?, object> getSortKey, Func<object?[], object?> createItem, bool isDistinct)
+    {
+        var listType = new ArrayType(itemType);
         var order = Comparer<object>.Create(Values.Compare);
-        List<object?> Best(IEnumerable<object?> items) => [.. items.OrderByDescending(sorted, order).Take(count)];
         return new Aggregate(
-            list,
-            list,
-            new List<object?>(),
-            (state, row) => row[0] is null || (isDistinct && Items(state).Exists(entry => Values.AreEqual(entry, row[0])))
-                ? state
-                : Best(Items(state).Append(make(row))),
-            null,
-            state => state,
-            (left, right) => Best(
-                Items(left)
-                    .Concat(isDistinct ? Items(right).Where(item => !Items(left).Exists(known => Values.AreEqual(known, item))) : Items(right))));
+            listType,
+            listType,
+            Initial: new List<object?>(),
+            Add: AddRow,
+            Remove: null,
+            Finish: state => state,
+            Merge: (left, right) => KeepLargest(ConcatStates(left, right, isDistinct)));
+
+        object? AddRow(object? state, object?[] row)
+        {
+            if (row[0] is null)
+            {
+                return state;
+            }
+
+            var isDuplicate = isDistinct && ContainsValue(state, row[0]);
+            return isDuplicate ? state : KeepLargest(Items(state).Append(createItem(row)));
+        }
+
+        List<object?> KeepLargest(IEnumerable<object?> items) =>
+            [.. items.OrderByDescending(getSortKey, order).Take(count)];
     }
 }

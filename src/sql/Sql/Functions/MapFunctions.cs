@@ -24,13 +24,13 @@ internal static class MapFunctions
 
     public static Dictionary<object, object?> Map(object? value) => (Dictionary<object, object?>)value!;
 
-    public static Dictionary<object, object?> Transform(Dictionary<object, object?> map, object? key, object? value)
+    public static Dictionary<object, object?> Transform(Dictionary<object, object?> map, object? keyLambda, object? valueLambda)
     {
         var result = new Dictionary<object, object?>();
         foreach (var (oldKey, oldValue) in map)
         {
-            var newKey = CollectionFunctions.Collect(key, oldKey, oldValue) ?? throw new ArgumentException("TRANSFORM made a key that is null.");
-            if (!result.TryAdd(newKey, CollectionFunctions.Collect(value, oldKey, oldValue)))
+            var newKey = CollectionFunctions.Collect(keyLambda, oldKey, oldValue) ?? throw new ArgumentException("TRANSFORM made a key that is null.");
+            if (!result.TryAdd(newKey, CollectionFunctions.Collect(valueLambda, oldKey, oldValue)))
             {
                 throw new ArgumentException($"TRANSFORM made the key {newKey} twice.");
             }
@@ -43,18 +43,18 @@ internal static class MapFunctions
     public static IEnumerable<KeyValuePair<object, object?>> InOrder(object? map)
     {
         var entries = Map(map);
+        // A HashMap doubles its table when it is more than three quarters full.
         var buckets = 1;
         while (buckets * 3 / 4 < entries.Count)
         {
             buckets *= 2;
         }
 
-        return entries.OrderBy(entry => BucketOf(HashOf(entry.Key)));
+        return entries.OrderBy(entry => GetBucket(HashOf(entry.Key)));
 
-        int BucketOf(int hash) => (hash ^ (hash >>> 16)) & (buckets - 1);
+        int GetBucket(int hash) => (hash ^ (hash >>> 16)) & (buckets - 1);
     }
 
-    /// <summary>Java's hashCode.</summary>
     private static int HashOf(object key) => key switch
     {
         string text => text.Aggregate(0, (hash, character) => unchecked((hash * 31) + character)),
@@ -92,7 +92,9 @@ internal static class MapFunctions
         return union;
     }
 
-    private static List<object?> Entries(object? map, bool isSorted) =>
-        [.. (isSorted ? Map(map).OrderBy(entry => (string)entry.Key, StringComparer.Ordinal) : InOrder(map))
-            .Select(entry => new[] { entry.Key, entry.Value })];
+    private static List<object?> Entries(object? map, bool isSorted)
+    {
+        var entries = isSorted ? Map(map).OrderBy(entry => (string)entry.Key, StringComparer.Ordinal) : InOrder(map);
+        return [.. entries.Select(entry => new[] { entry.Key, entry.Value })];
+    }
 }

@@ -26,50 +26,58 @@ internal static class MaskFunctions
         Add(catalog, "MASK_KEEP_RIGHT", "Hides all but the last characters of a text.", (length, count) => (0, length - count));
     }
 
-    /// <param name="range">Takes the length of the string and the count, and returns the range to mask.</param>
-    private static void Add(FunctionCatalog catalog, string name, string description, Func<int, int, (int From, int To)> range)
+    /// <param name="getRange">Takes the length of the string and the count, and returns the range to mask.</param>
+    private static void Add(FunctionCatalog catalog, string name, string description, Func<int, int, (int From, int To)> getRange)
     {
-        string? Apply(object?[] arguments, object?[] masks)
+        string? ApplyMask(object?[] arguments, object?[] masks)
         {
             if (arguments[0] is not string text || arguments[1] is not int count)
             {
                 return null;
             }
 
-            var (from, to) = range(
-                text.Length,
-                count >= 0
-                    ? Math.Min(count, text.Length)
-                    : throw new ArgumentException($"{name} needs a number of characters that is not negative."));
+            if (count < 0)
+            {
+                throw new ArgumentException($"{name} needs a number of characters that is not negative.");
+            }
+
+            var (from, to) = getRange(text.Length, Math.Min(count, text.Length));
             return Mask(text, from, to, masks);
         }
 
         catalog.Define(name, description + Rule)
-            .Form("text STRING, count INTEGER -> STRING", arguments => Apply(arguments, Usual))
+            .Form("text STRING, count INTEGER -> STRING", arguments => ApplyMask(arguments, Usual))
             .Form(
                 "text STRING, count INTEGER, upper STRING, lower STRING, digit STRING, other STRING -> STRING",
-                arguments => Apply(arguments, arguments[2..]),
+                arguments => ApplyMask(arguments, arguments[2..]),
                 takesNull: true);
     }
 
     private static string Mask(string text, int from, int to, object?[] masks)
     {
-        if (masks.OfType<string>().FirstOrDefault(mask => mask.Length != 1) is { } wrong)
+        if (masks.OfType<string>().FirstOrDefault(mask => mask.Length != 1) is { } invalidMask)
         {
-            throw new ArgumentException($"A mask is a single character, and not '{wrong}'.");
+            throw new ArgumentException($"A mask is a single character, and not '{invalidMask}'.");
         }
 
         var result = new StringBuilder(text.Length);
         for (var i = 0; i < text.Length; i++)
         {
-            var kind = char.GetUnicodeCategory(text[i]) switch
+            var mask = char.GetUnicodeCategory(text[i]) switch
             {
-                UnicodeCategory.UppercaseLetter => 0,
-                UnicodeCategory.LowercaseLetter => 1,
-                UnicodeCategory.DecimalDigitNumber => 2,
-                _ => 3,
+                UnicodeCategory.UppercaseLetter => masks[0],
+                UnicodeCategory.LowercaseLetter => masks[1],
+                UnicodeCategory.DecimalDigitNumber => masks[2],
+                _ => masks[3],
             };
-            result.Append(i >= from && i < to && masks[kind] is string mask ? mask[0] : text[i]);
+            if (i >= from && i < to && mask is string replacement)
+            {
+                result.Append(replacement[0]);
+            }
+            else
+            {
+                result.Append(text[i]);
+            }
         }
 
         return result.ToString();

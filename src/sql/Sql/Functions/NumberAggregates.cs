@@ -3,39 +3,89 @@ namespace Milena.Sql.Functions;
 /// <summary>Arithmetic aggregate functions.</summary>
 internal static class NumberAggregates
 {
-    public static Aggregate Count() => new(
-        SqlType.Bigint, SqlType.Bigint, 0L, (state, row) => row is [null] ? state : (long)state! + 1,
-        (state, row) => row is [null] ? state : (long)state! - 1, state => state, (left, right) => (long)left! + (long)right!);
+    public static Aggregate Count()
+    {
+        return new Aggregate(
+            SqlType.Bigint,
+            SqlType.Bigint,
+            Initial: 0L,
+            Add: (state, row) => UpdateCount(state, row, 1),
+            Remove: (state, row) => UpdateCount(state, row, -1),
+            Finish: state => state,
+            Merge: (left, right) => (long)left! + (long)right!);
+
+        static object? UpdateCount(object? state, object?[] row, int sign) => row is [null] ? state : (long)state! + sign;
+    }
 
     /// <summary>SUM. Integers wrap around on overflow. A decimal overflow fails the query.</summary>
-    public static Aggregate Sum(SqlType type) => new(
-        type, type, Zero(type), (state, row) => row[0] is null ? state : Plus(state!, row[0]!, 1, type),
-        (state, row) => row[0] is null ? state : Plus(state!, row[0]!, -1, type), state => state, (left, right) => Plus(left!, right!, 1, type));
+    public static Aggregate Sum(SqlType type)
+    {
+        return new Aggregate(
+            type,
+            type,
+            Initial: Zero(type),
+            Add: (state, row) => UpdateSum(state, row[0], 1),
+            Remove: (state, row) => UpdateSum(state, row[0], -1),
+            Finish: state => state,
+            Merge: (left, right) => Plus(left!, right!, 1, type));
+
+        object? UpdateSum(object? sum, object? value, int sign) => value is null ? sum : Plus(sum!, value, sign, type);
+    }
 
     public static Aggregate SumOfLists(ArrayType type)
     {
-        Func<object?, object?[], object?> Change(int sign) => (state, row) => row[0] is null
-            ? state
-            : CollectionFunctions.Items(row[0]).OfType<object>().Aggregate(state!, (sum, item) => Plus(sum, item, sign, type.Item));
         return new Aggregate(
-            type.Item, type.Item, Zero(type.Item), Change(1), Change(-1), state => state, (left, right) => Plus(left!, right!, 1, type.Item));
+            type.Item,
+            type.Item,
+            Initial: Zero(type.Item),
+            Add: (state, row) => UpdateSum(state, row[0], 1),
+            Remove: (state, row) => UpdateSum(state, row[0], -1),
+            Finish: state => state,
+            Merge: (left, right) => Plus(left!, right!, 1, type.Item));
+
+        object? UpdateSum(object? sum, object? items, int sign)
+        {
+            if (items is null)
+            {
+                return sum;
+            }
+
+            foreach (var item in CollectionFunctions.Items(items).OfType<object>())
+            {
+                sum = Plus(sum!, item, sign, type.Item);
+            }
+
+            return sum;
+        }
     }
 
     public static Aggregate Average(SqlType type)
     {
         // Sum integers as BIGINT, so that the sum stays exact.
-        var sum = type == SqlType.Integer || type == SqlType.Bigint ? SqlType.Bigint : SqlType.Double;
-        var convert = Casts.Find(type, sum)!;
-        Func<object?, object?[], object?> Change(int sign) =>
-            (state, row) => row[0] is null ? state : new[] { Plus(Field(state, 0), convert(row[0]!)!, sign, sum), (long)Field(state, 1) + sign };
+        var sumType = type == SqlType.Integer || type == SqlType.Bigint ? SqlType.Bigint : SqlType.Double;
+        var convert = Casts.Find(type, sumType)!;
         return new Aggregate(
-            new StructType([("SUM", sum), ("COUNT", SqlType.Bigint)]),
-            SqlType.Double,
-            new[] { Zero(sum), 0L },
-            Change(1),
-            Change(-1),
-            state => Field(state, 1) is 0L ? 0.0 : Decimals.ToDouble(Field(state, 0)) / (long)Field(state, 1),
-            (left, right) => new[] { Plus(Field(left, 0), Field(right, 0), 1, sum), (long)Field(left, 1) + (long)Field(right, 1) });
+            State: new StructType([("SUM", sumType), ("COUNT", SqlType.Bigint)]),
+            Result: SqlType.Double,
+            Initial: new[] { Zero(sumType), 0L },
+            Add: (state, row) => UpdateState(state, row[0], 1),
+            Remove: (state, row) => UpdateState(state, row[0], -1),
+            Finish: state => GetCount(state) == 0 ? 0.0 : Decimals.ToDouble(GetSum(state)) / GetCount(state),
+            Merge: (left, right) => new[] { Plus(GetSum(left), GetSum(right), 1, sumType), GetCount(left) + GetCount(right) });
+
+        object? UpdateState(object? state, object? value, int sign)
+        {
+            if (value is null)
+            {
+                return state;
+            }
+
+            return new[] { Plus(GetSum(state), convert(value)!, sign, sumType), GetCount(state) + sign };
+        }
+
+        static object GetSum(object? state) => Field(state, 0);
+
+        static long GetCount(object? state) => (long)Field(state, 1);
     }
 
     /// <summary>
@@ -44,103 +94,150 @@ internal static class NumberAggregates
     /// <param name="finish">Computes the result from the variance.</param>
     public static Aggregate Deviation(Func<double, double> finish)
     {
-        static double Distance(object? state, double value, long count) => Math.Pow((value * count) - ((double)Field(state, 0) + value), 2);
         return new Aggregate(
-            new StructType([("SUM", SqlType.Double), ("COUNT", SqlType.Bigint), ("M2", SqlType.Double)]),
-            SqlType.Double,
-            new object[] { 0.0, 0L, 0.0 },
-            (state, row) =>
-            {
-                if (row[0] is null)
-                {
-                    return state;
-                }
+            State: new StructType([("SUM", SqlType.Double), ("COUNT", SqlType.Bigint), ("M2", SqlType.Double)]),
+            Result: SqlType.Double,
+            Initial: new object[] { 0.0, 0L, 0.0 },
+            Add: AddToDeviation,
+            Remove: RemoveFromDeviation,
+            Finish: ComputeResult,
+            Merge: MergeDeviations);
 
-                var value = Decimals.ToDouble(row[0]!);
-                var count = (long)Field(state, 1) + 1;
-                return new object[]
-                {
-                    (double)Field(state, 0) + value,
-                    count,
-                    (double)Field(state, 2) + (count > 1 ? Distance(state, value, count) / ((double)count * (count - 1)) : 0)
-                };
-            },
-            (state, row) =>
-            {
-                if (row[0] is null)
-                {
-                    return state;
-                }
-
-                var value = Decimals.ToDouble(row[0]!);
-                var count = (long)Field(state, 1) - 1;
-                var without = new object[] { (double)Field(state, 0) - value, count, 0.0 };
-                without[2] = count > 1 ? (double)Field(state, 2) - (Distance(without, value, count + 1) / ((double)count * (count + 1))) : 0.0;
-                return without;
-            },
-            state => (long)Field(state, 1) < 2 ? 0.0 : finish((double)Field(state, 2) / ((long)Field(state, 1) - 1)),
-            MergeDeviations);
+        object ComputeResult(object? state)
+        {
+            var (_, count, m2) = ReadDeviationState(state);
+            return count < 2 ? 0.0 : finish(m2 / (count - 1));
+        }
     }
 
     public static Aggregate Correlation()
     {
-        Func<object?, object?[], object?> Change(int sign) => (state, row) =>
+        var stateType = new StructType(
+        [
+            ("X_SUM", SqlType.Double),
+            ("Y_SUM", SqlType.Double),
+            ("X_SQUARED_SUM", SqlType.Double),
+            ("Y_SQUARED_SUM", SqlType.Double),
+            ("XY_SUM", SqlType.Double),
+            ("COUNT", SqlType.Bigint),
+        ]);
+        return new Aggregate(
+            stateType,
+            Result: SqlType.Double,
+            Initial: new object[] { 0.0, 0.0, 0.0, 0.0, 0.0, 0L },
+            Add: (state, row) => UpdateCorrelation(state, row, 1),
+            Remove: (state, row) => UpdateCorrelation(state, row, -1),
+            Finish: state => ComputeCorrelation(state),
+            Merge: (left, right) => ((object?[])left!).Zip((object?[])right!, AddFields).ToArray());
+
+        static object? AddFields(object? left, object? right)
         {
-            if (row[0] is null || row[1] is null)
+            if (left is long count)
             {
-                return state;
+                return count + (long)right!;
             }
 
-            var x = Decimals.ToDouble(row[0]!);
-            var y = Decimals.ToDouble(row[1]!);
-            var sums = new[] { x, y, x * x, y * y, x * y }.Select((number, index) => (object?)((double)Field(state, index) + (sign * number)));
-            return (object?[])[.. sums, (long)Field(state, 5) + sign];
-        };
-        return new Aggregate(
-            new StructType(
-                [
-                    ("X_SUM", SqlType.Double),
-                    ("Y_SUM", SqlType.Double),
-                    ("X_SQUARED_SUM", SqlType.Double),
-                    ("Y_SQUARED_SUM", SqlType.Double),
-                    ("XY_SUM", SqlType.Double),
-                    ("COUNT", SqlType.Bigint)
-                ]),
-            SqlType.Double,
-            new object[] { 0.0, 0.0, 0.0, 0.0, 0.0, 0L },
-            Change(1),
-            Change(-1),
-            state =>
-            {
-                var x = (double)Field(state, 0);
-                var y = (double)Field(state, 1);
-                var count = (long)Field(state, 5);
-                return ((count * (double)Field(state, 4)) - (x * y))
-                    / Math.Sqrt(((count * (double)Field(state, 2)) - (x * x)) * ((count * (double)Field(state, 3)) - (y * y)));
-            },
-            (first, second) => ((object?[])first!)
-                .Zip((object?[])second!, (left, right) => left is long count ? count + (long)right! : (object?)((double)left! + (double)right!))
-                .ToArray());
+            return (double)left! + (double)right!;
+        }
+    }
+
+    private static object? UpdateCorrelation(object? state, object?[] row, int sign)
+    {
+        if (row[0] is null || row[1] is null)
+        {
+            return state;
+        }
+
+        var x = Decimals.ToDouble(row[0]!);
+        var y = Decimals.ToDouble(row[1]!);
+        double[] terms = [x, y, x * x, y * y, x * y];
+        var updated = new object?[terms.Length + 1];
+        for (var i = 0; i < terms.Length; i++)
+        {
+            updated[i] = (double)Field(state, i) + (sign * terms[i]);
+        }
+
+        var count = (long)Field(state, terms.Length);
+        updated[^1] = count + sign;
+        return updated;
+    }
+
+    private static double ComputeCorrelation(object? state)
+    {
+        var xSum = (double)Field(state, 0);
+        var ySum = (double)Field(state, 1);
+        var xSquaredSum = (double)Field(state, 2);
+        var ySquaredSum = (double)Field(state, 3);
+        var xySum = (double)Field(state, 4);
+        var count = (long)Field(state, 5);
+
+        // All three are scaled by the square of the count, which cancels out.
+        var covariance = (count * xySum) - (xSum * ySum);
+        var xVariance = (count * xSquaredSum) - (xSum * xSum);
+        var yVariance = (count * ySquaredSum) - (ySum * ySum);
+        return covariance / Math.Sqrt(xVariance * yVariance);
+    }
+
+    /// <returns>M2 is the sum of squared deviations from the mean.</returns>
+    private static (double Sum, long Count, double M2) ReadDeviationState(object? state) =>
+        ((double)Field(state, 0), (long)Field(state, 1), (double)Field(state, 2));
+
+    private static object? AddToDeviation(object? state, object?[] row)
+    {
+        if (row[0] is null)
+        {
+            return state;
+        }
+
+        var value = Decimals.ToDouble(row[0]!);
+        var (sum, count, m2) = ReadDeviationState(state);
+        var increase = count > 0 ? ComputeM2Increase(sum, count, value) : 0;
+        return new object[] { sum + value, count + 1, m2 + increase };
+    }
+
+    private static object? RemoveFromDeviation(object? state, object?[] row)
+    {
+        if (row[0] is null)
+        {
+            return state;
+        }
+
+        var value = Decimals.ToDouble(row[0]!);
+        var (sum, count, m2) = ReadDeviationState(state);
+        var remainingSum = sum - value;
+        var remainingCount = count - 1;
+        var remainingM2 = remainingCount > 1 ? m2 - ComputeM2Increase(remainingSum, remainingCount, value) : 0.0;
+        return new object[] { remainingSum, remainingCount, remainingM2 };
+    }
+
+    /// <summary>How much M2 grows when a value is added to a sample with this sum and count.</summary>
+    private static double ComputeM2Increase(double sum, long count, double value)
+    {
+        var newCount = count + 1;
+        return Math.Pow((value * newCount) - (sum + value), 2) / ((double)newCount * count);
     }
 
     /// <summary>Merges two states. The combined sum of squared deviations also includes a term for the difference of the two means.</summary>
     private static object MergeDeviations(object? left, object? right)
     {
-        var first = (long)Field(left, 1);
-        var second = (long)Field(right, 1);
-        var distance = first == 0 || second == 0 ? 0 : ((double)Field(left, 0) / first) - ((double)Field(right, 0) / second);
-        return new object[]
-        {
-            (double)Field(left, 0) + (double)Field(right, 0),
-            first + second,
-            (double)Field(left, 2) + (double)Field(right, 2) + (distance is 0 ? 0 : distance * distance * first * second / (first + second)),
-        };
+        var (leftSum, leftCount, leftM2) = ReadDeviationState(left);
+        var (rightSum, rightCount, rightM2) = ReadDeviationState(right);
+        var count = leftCount + rightCount;
+        var isEitherEmpty = leftCount == 0 || rightCount == 0;
+        var meanDifference = isEitherEmpty ? 0 : (leftSum / leftCount) - (rightSum / rightCount);
+        var meanTerm = meanDifference is 0 ? 0 : meanDifference * meanDifference * leftCount * rightCount / count;
+        return new object[] { leftSum + rightSum, count, leftM2 + rightM2 + meanTerm };
     }
 
     private static object Field(object? state, int index) => ((object?[])state!)[index]!;
 
-    private static object Zero(SqlType type) =>
-        type is DecimalType digits ? Decimals.Fit(0, digits) : type == SqlType.Double ? 0.0 : type == SqlType.Bigint ? 0L : (object)0;
+    private static object Zero(SqlType type) => type switch
+    {
+        DecimalType decimalType => Decimals.Fit(0, decimalType),
+        _ when type == SqlType.Double => 0.0,
+        _ when type == SqlType.Bigint => 0L,
+        _ => (object)0,
+    };
 
     private static object Plus(object state, object value, int sign, SqlType type) => state switch
     {

@@ -33,10 +33,9 @@ internal static class NumberFunctions
             catalog.Define(name, description).Form("value DOUBLE -> DOUBLE", arguments => call((double)arguments[0]!));
         }
 
-        // The smallest integer has no positive counterpart, so ABS returns it unchanged.
         catalog.Define("ABS", "A number without its sign.")
-            .Form("value INTEGER -> INTEGER", arguments => (int)arguments[0]! is < 0 and var value ? unchecked(-value) : arguments[0])
-            .Form("value BIGINT -> BIGINT", arguments => (long)arguments[0]! is < 0 and var value ? unchecked(-value) : arguments[0])
+            .Form("value INTEGER -> INTEGER", arguments => RemoveSign(arguments[0]!))
+            .Form("value BIGINT -> BIGINT", arguments => RemoveSign(arguments[0]!))
             .Form("value DOUBLE -> DOUBLE", arguments => Math.Abs((double)arguments[0]!))
             .Form("value DECIMAL -> DECIMAL", arguments => Decimals.Compare(arguments[0]!, 0m) < 0 ? Decimals.Negate(arguments[0]!) : arguments[0]);
         AddWhole(catalog, "CEIL", "The smallest whole number that is not below a number.", Math.Ceiling, Rounding.Ceiling);
@@ -63,7 +62,7 @@ internal static class NumberFunctions
             .Form("value DOUBLE -> DOUBLE", arguments => Math.Log((double)arguments[0]!))
             .Form(
                 "base DOUBLE, value DOUBLE -> DOUBLE",
-                arguments => (double)arguments[0]! is <= 0 or 1 ? double.NaN : Math.Log((double)arguments[1]!) / Math.Log((double)arguments[0]!));
+                arguments => ComputeLogarithm((double)arguments[0]!, (double)arguments[1]!));
         catalog.Define("PI", "The number pi.").Form(" -> DOUBLE", _ => Math.PI);
         catalog.Define("RANDOM", "A random number of at least 0 and below 1.").Form(" -> DOUBLE", _ => Random.Shared.NextDouble());
         catalog.Define("GREATEST", "The largest of several values of one type; nulls are ignored.")
@@ -101,6 +100,17 @@ internal static class NumberFunctions
                 takesNull: true);
     }
 
+    /// <summary>The smallest integer has no positive counterpart, so ABS returns it unchanged.</summary>
+    private static object RemoveSign(object integer) => integer switch
+    {
+        int value when value < 0 => unchecked(-value),
+        long value when value < 0 => unchecked(-value),
+        _ => integer,
+    };
+
+    private static double ComputeLogarithm(double logBase, double value) =>
+        logBase is <= 0 or 1 ? double.NaN : Math.Log(value) / Math.Log(logBase);
+
     /// <summary>The cube root. It is exact if the root is an integer, which the system's library may miss in the last digit.</summary>
     private static double CubeRoot(double value)
     {
@@ -109,38 +119,58 @@ internal static class NumberFunctions
         return whole * whole * whole == value ? whole : root;
     }
 
-    private static void AddWhole(FunctionCatalog catalog, string name, string description, Func<double, double> ofDouble, Rounding rounding) =>
+    private static void AddWhole(FunctionCatalog catalog, string name, string description, Func<double, double> roundDouble, Rounding rounding) =>
         catalog.Define(name, description)
             .Form("value INTEGER -> INTEGER", arguments => arguments[0])
             .Form("value BIGINT -> BIGINT", arguments => arguments[0])
-            .Form("value DOUBLE -> DOUBLE", arguments => ofDouble((double)arguments[0]!))
+            .Form("value DOUBLE -> DOUBLE", arguments => roundDouble((double)arguments[0]!))
             .FormOfResult("value DECIMAL -> DECIMAL", (arguments, type) => Round(arguments[0]!, 0, rounding, type));
 
     private static void AddRounding(FunctionCatalog catalog, string name, string description, Rounding rounding) =>
         catalog.Define(name, description)
             .Form("value INTEGER -> BIGINT", arguments => (long)(int)arguments[0]!)
             .Form("value BIGINT -> BIGINT", arguments => arguments[0])
-            .Form(
-                "value DOUBLE -> BIGINT",
-                arguments => Casts.Find(SqlType.Double, SqlType.Bigint)!(name == "ROUND" ? RoundUp((double)arguments[0]!) : arguments[0]!))
+            .Form("value DOUBLE -> BIGINT", arguments => RoundToBigint(arguments[0]!, rounding))
             .Form("value DOUBLE, places INTEGER -> DOUBLE", arguments => RoundDouble((double)arguments[0]!, (int)arguments[1]!, rounding))
             .FormOfResult(
                 "value DECIMAL -> DECIMAL",
                 (arguments, type) => Round(arguments[0]!, 0, rounding, type),
-                resultOf: types =>
-                    types[0] is DecimalType type ? new DecimalType(Math.Max(1, type.Precision - type.Scale), 0) : new DecimalType(1, 0))
+                resultOf: types => GetIntegerPartType(types[0]))
             .FormOfResult(
                 "value DECIMAL, places INTEGER -> DECIMAL",
                 (arguments, type) => Round(arguments[0]!, (int)arguments[1]!, rounding, type));
+
+    private static object? RoundToBigint(object value, Rounding rounding)
+    {
+        if (rounding == Rounding.HalfUp)
+        {
+            value = RoundUp((double)value);
+        }
+
+        var truncate = Casts.Find(SqlType.Double, SqlType.Bigint)!;
+        return truncate(value);
+    }
+
+    private static DecimalType GetIntegerPartType(SqlType? type)
+    {
+        var integerDigits = type is DecimalType decimalType ? decimalType.Precision - decimalType.Scale : 1;
+        return new DecimalType(Math.Max(1, integerDigits), 0);
+    }
 
     private static object Round(object value, int places, Rounding rounding, SqlType type) =>
         Decimals.Fit(Decimals.Round(value, places, rounding), (DecimalType)type);
 
     /// <summary>Rounds the decimal representation, so that 1.005 is not treated as 1.00499.</summary>
-    private static double RoundDouble(double value, int places, Rounding rounding) =>
-        double.IsNaN(value) || double.IsInfinity(value) ? throw new ArithmeticException($"{Values.TextOf(value)} cannot be rounded.")
+    private static double RoundDouble(double value, int places, Rounding rounding)
+    {
+        if (!double.IsFinite(value))
+        {
+            throw new ArithmeticException($"{Values.TextOf(value)} cannot be rounded.");
+        }
+
         // Adding 0.0 turns a negative zero into a positive one.
-        : Decimals.ToDouble(Decimals.Round(Decimals.Of(value), places, rounding)) + 0.0;
+        return Decimals.ToDouble(Decimals.Round(Decimals.Of(value), places, rounding)) + 0.0;
+    }
 
     /// <summary>Rounds half up. It does not add 0.5 first, because that would change large numbers.</summary>
     private static double RoundUp(double value)
@@ -149,30 +179,57 @@ internal static class NumberFunctions
         return value - floor >= 0.5 ? floor + 1 : floor;
     }
 
-    private static object? Best(object?[] values, int sign) =>
-        values.OfType<object>().Aggregate((object?)null, (best, item) => best is null || Values.Compare(item, best) * sign > 0 ? item : best);
+    /// <param name="sign">1 for the largest value, -1 for the smallest.</param>
+    private static object? Best(object?[] values, int sign)
+    {
+        object? extreme = null;
+        foreach (var value in values.OfType<object>())
+        {
+            if (extreme is null || Values.Compare(value, extreme) * sign > 0)
+            {
+                extreme = value;
+            }
+        }
+
+        return extreme;
+    }
 
     /// <summary>
     /// Checks that the argument types are unambiguous. As in ksqlDB, different number types may be mixed only if one of them is DOUBLE.
     /// </summary>
+    /// <returns>Always null, which selects the result type of the signature.</returns>
     /// <exception cref="SqlException">The types are ambiguous.</exception>
     private static SqlType? OneType(string name, IReadOnlyList<SqlType?> types)
     {
-        var known = types.OfType<SqlType>().ToList();
-        return known.Count > 0
-            && (known.Contains(SqlType.Double)
-                || known.DistinctBy(type => type switch { DecimalType => "DECIMAL", { IsNumber: true } => type.ToString(), _ => "" }).Count() == 1)
-            ? null
-            : throw new SqlException(
-                $"Several forms of {name} fit ({string.Join(", ", types.Select(type => type?.ToString() ?? "null"))}). CAST them to one type.");
+        var knownTypes = types.OfType<SqlType>().ToList();
+        if (knownTypes.Contains(SqlType.Double) || knownTypes.DistinctBy(GetNumberKind).Count() == 1)
+        {
+            return null;
+        }
+
+        var typeNames = string.Join(", ", types.Select(type => type?.ToString() ?? "null"));
+        throw new SqlException($"Several forms of {name} fit ({typeNames}). CAST them to one type.");
+
+        static string GetNumberKind(SqlType type) => type switch
+        {
+            DecimalType => "DECIMAL",
+            { IsNumber: true } => type.ToString(),
+            _ => "",
+        };
     }
 
-    private static List<object?> Series(long from, long to, int? given, Func<long, object> convert)
+    private static List<object?> Series(long from, long to, int? requestedStep, Func<long, object> convert)
     {
-        var step = given ?? (to > from ? 1 : -1);
-        if (step == 0 || (to > from && step < 0) || (to < from && step > 0))
+        var direction = to > from ? 1 : -1;
+        var step = requestedStep ?? direction;
+        if (step == 0)
         {
-            throw new ArgumentException(step == 0 ? "GENERATE_SERIES step cannot be zero." : "GENERATE_SERIES step has wrong sign.");
+            throw new ArgumentException("GENERATE_SERIES step cannot be zero.");
+        }
+
+        if (to != from && Math.Sign(step) != direction)
+        {
+            throw new ArgumentException("GENERATE_SERIES step has wrong sign.");
         }
 
         var count = (((Int128)to - from) / step) + 1;
@@ -199,7 +256,9 @@ internal static class NumberFunctions
         var lon1 = (double)arguments[1]!;
         var lat2 = (double)arguments[2]!;
         var lon2 = (double)arguments[3]!;
-        if (Math.Abs(lat1) > 90 || Math.Abs(lat2) > 90 || Math.Abs(lon1) > 180 || Math.Abs(lon2) > 180)
+        var hasInvalidLatitude = Math.Abs(lat1) > 90 || Math.Abs(lat2) > 90;
+        var hasInvalidLongitude = Math.Abs(lon1) > 180 || Math.Abs(lon2) > 180;
+        if (hasInvalidLatitude || hasInvalidLongitude)
         {
             throw new ArgumentException("GEO_DISTANCE needs latitudes from -90 to 90 and longitudes from -180 to 180.");
         }
@@ -211,9 +270,9 @@ internal static class NumberFunctions
             _ => throw new ArgumentException($"GEO_DISTANCE measures in KM or MI, and not in '{unit}'."),
         };
         static double Haversine(double angle) => Math.Pow(Math.Sin(angle / 2), 2);
-        return 2
-            * Math.Asin(Math.Sqrt(
-                Haversine(Radians(lat2 - lat1)) + (Haversine(Radians(lon2 - lon1)) * Math.Cos(Radians(lat1)) * Math.Cos(Radians(lat2)))))
-            * radius;
+        var latitudeTerm = Haversine(Radians(lat2 - lat1));
+        var longitudeTerm = Haversine(Radians(lon2 - lon1)) * Math.Cos(Radians(lat1)) * Math.Cos(Radians(lat2));
+        var centralAngle = 2 * Math.Asin(Math.Sqrt(latitudeTerm + longitudeTerm));
+        return centralAngle * radius;
     }
 }

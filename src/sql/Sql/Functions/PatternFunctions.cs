@@ -8,9 +8,7 @@ internal static class PatternFunctions
     /// <summary>The length is limited because patterns may come from records.</summary>
     private const int MaxLength = 10_000;
 
-    private static readonly Cache<RegularExpression> Known = new(pattern => pattern.Length <= MaxLength
-        ? new RegularExpression(pattern, RegexDialect.Java)
-        : throw new FormatException($"A regular expression has at most {MaxLength} characters, and this one {pattern.Length}."));
+    private static readonly Cache<RegularExpression> Known = new(CompilePattern);
 
     public static void AddTo(FunctionCatalog catalog)
     {
@@ -32,22 +30,33 @@ internal static class PatternFunctions
             .Form("text STRING, pattern STRING -> ARRAY<STRING>", arguments => Split(Searched(arguments[0], arguments[1]), Of(arguments[1])));
     }
 
+    private static RegularExpression CompilePattern(string pattern)
+    {
+        if (pattern.Length > MaxLength)
+        {
+            throw new FormatException(
+                $"A regular expression has at most {MaxLength} characters, and this one {pattern.Length}.");
+        }
+
+        return new RegularExpression(pattern, RegexDialect.Java);
+    }
+
     private static RegularExpression Of(object? pattern) => Known.Get((string)pattern!);
 
     private static string Searched(object? text, object? pattern) => Allocations.Searched((string)text!, (string)pattern!);
 
-    private static string Replace(string text, RegularExpression pattern, string with)
+    private static string Replace(string text, RegularExpression pattern, string replacement)
     {
-        var length = 0L;
-        var references = with.AsSpan().Count('$');
+        var insertedLength = 0L;
+        var references = replacement.AsSpan().Count('$');
         return pattern.Replace(text, match =>
         {
             // A group in a lookahead can be longer than its match.
-            var longest = references == 0 ? 0L : match.Groups.Values.Max(group => group.Length);
-            CallGuard.ReserveText(length + with.Length + (references * longest));
-            var part = pattern.Expand(with, Allocations.Counted(match));
-            length += part.Length;
-            if (length > TextFunctions.MaxLength)
+            var longestGroup = references == 0 ? 0L : match.Groups.Values.Max(group => group.Length);
+            CallGuard.ReserveText(insertedLength + replacement.Length + (references * longestGroup));
+            var part = pattern.Expand(replacement, Allocations.Counted(match));
+            insertedLength += part.Length;
+            if (insertedLength > TextFunctions.MaxLength)
             {
                 throw new ArgumentException($"A regular expression puts in at most {TextFunctions.MaxLength} characters.");
             }
@@ -62,9 +71,13 @@ internal static class PatternFunctions
         return group >= 0 && group <= Of(arguments[0]).Groups;
     }
 
-    private static IEnumerable<object?> Extract(object?[] arguments, int group) =>
-        Allocations.Counted(Of(arguments[0]).Matches(Searched(arguments[1], arguments[0])))
-            .Select(match => match.Groups[group] is { Success: true } found ? (object?)found.Value : null);
+    private static IEnumerable<object?> Extract(object?[] arguments, int group)
+    {
+        var pattern = Of(arguments[0]);
+        var text = Searched(arguments[1], arguments[0]);
+        var matches = Allocations.Counted(pattern.Matches(text));
+        return matches.Select(match => match.Groups[group] is { Success: true } found ? (object?)found.Value : null);
+    }
 
     /// <summary>Follows Java's rule for patterns that match the empty string: there are no empty parts at either end.</summary>
     private static List<object?> Split(string text, RegularExpression pattern)
@@ -73,7 +86,8 @@ internal static class PatternFunctions
         var start = 0;
         foreach (var match in Allocations.Counted(pattern.Matches(text)))
         {
-            if (match.Length > 0 || (match.Index > 0 && match.Index < text.Length))
+            var isInsideText = match.Index > 0 && match.Index < text.Length;
+            if (match.Length > 0 || isInsideText)
             {
                 parts.Add(text[start..match.Index]);
                 start = match.Index + match.Length;

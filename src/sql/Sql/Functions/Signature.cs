@@ -25,12 +25,25 @@ internal sealed record LambdaType(IReadOnlyList<SqlType> Parameters, SqlType Res
 /// </summary>
 internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlType> Parameters, SqlType Result, bool IsVariadic)
 {
+    // The distances that rank overloads. The overload with the lowest sum wins.
+    private const int ExactDistance = 0;
+    private const int NullDistance = 1;
+    private const int TypeVariableDistance = 1;
+    private const int AnyDistance = 2;
+    private const int CastDistance = 10;
+    private const int CastToDoubleDistance = 15;
+    private const int VariadicDistance = 100;
+
     private static readonly Dictionary<string, SqlType> Variables =
         new[] { "T", "U", "K", "V", "S", "ANY", "ORDERED", "DECIMAL" }.ToDictionary(name => name, name => (SqlType)new AnyType(name));
 
     public static Signature Parse(string text)
     {
-        var (parameters, result) = text.Split("->") is [var before, var after] ? (before.Trim(), after.Trim()) : throw new ArgumentException(text);
+        if (text.Split("->", StringSplitOptions.TrimEntries) is not [var parameters, var result])
+        {
+            throw new ArgumentException(text);
+        }
+
         var isVariadic = parameters.EndsWith("...", StringComparison.Ordinal);
         var named = Split(parameters.TrimEnd('.')).Select(NameAndType).ToList();
         return new Signature([.. named.Select(entry => entry.Name)], [.. named.Select(entry => TypeOf(entry.Type))], TypeOf(result), isVariadic);
@@ -43,20 +56,21 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
     public int? Match(IReadOnlyList<SqlType?> arguments, out Dictionary<string, SqlType> bound)
     {
         bound = [];
-        if (IsVariadic ? arguments.Count < Parameters.Count - 1 : arguments.Count != Parameters.Count)
+        var hasWrongCount = IsVariadic ? arguments.Count < Parameters.Count - 1 : arguments.Count != Parameters.Count;
+        if (hasWrongCount)
         {
             return null;
         }
 
-        var distance = IsVariadic ? 100 : 0;
+        var distance = IsVariadic ? VariadicDistance : ExactDistance;
         for (var i = 0; i < arguments.Count; i++)
         {
-            if (Match(ParameterAt(i), arguments[i], bound) is not { } one)
+            if (MatchArgument(ParameterAt(i), arguments[i], bound) is not { } argumentDistance)
             {
                 return null;
             }
 
-            distance += one;
+            distance += argumentDistance;
         }
 
         return distance;
@@ -75,18 +89,24 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
     };
 
     /// <summary>As users read it: <c>SLICE(items ARRAY&lt;T&gt;, from INTEGER, to INTEGER)</c>.</summary>
-    public string TextOf(string function) =>
-        $"{function}({string.Join(", ", Parameters.Select((type, index) => Names[index].Length == 0 ? type.ToString() : $"{Names[index]} {type}"))}"
-            + $"{(IsVariadic ? "..." : "")})";
+    public string TextOf(string function)
+    {
+        var parameters = Parameters.Select(FormatParameter);
+        var ellipsis = IsVariadic ? "..." : "";
+        return $"{function}({string.Join(", ", parameters)}{ellipsis})";
+    }
 
-    private static int? Match(SqlType parameter, SqlType? argument, Dictionary<string, SqlType> bound)
+    private string FormatParameter(SqlType type, int index) =>
+        Names[index].Length == 0 ? type.ToString() : $"{Names[index]} {type}";
+
+    private static int? MatchArgument(SqlType parameter, SqlType? argument, Dictionary<string, SqlType> bound)
     {
         switch (parameter)
         {
             case AnyType when argument is null:
-                return 1;
+                return NullDistance;
             case AnyType { Name: "ANY" }:
-                return 2;
+                return AnyDistance;
             case AnyType { Name: "DECIMAL" }:
                 if (argument is not DecimalType)
                 {
@@ -94,39 +114,78 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
                 }
 
                 bound.TryAdd("DECIMAL", argument);
-                return 0;
+                return ExactDistance;
             case AnyType { Name: "ORDERED" } when argument is ArrayType or MapType or StructType || argument == SqlType.Boolean:
                 return null;
-            case AnyType any:
-                if (bound.TryAdd(any.Name, argument!))
-                {
-                    return 1;
-                }
-
-                if ((Casts.Common(bound[any.Name], argument)
-                    ?? (any.Name == "ORDERED" ? TimeOf(bound[any.Name], argument!) ?? TimeOf(argument!, bound[any.Name]) : null)) is not { } common)
+            case AnyType variable:
+                return TryBindVariable(variable.Name, argument!, bound) ? TypeVariableDistance : null;
+            case LambdaType:
+                return argument is LambdaType ? ExactDistance : null;
+            case ArrayType array when argument is ArrayType argumentArray:
+                return MatchArgument(array.Item, argumentArray.Item, bound);
+            case MapType map when argument is MapType argumentMap:
+                var keyDistance = MatchArgument(map.Key, argumentMap.Key, bound);
+                var valueDistance = MatchArgument(map.Value, argumentMap.Value, bound);
+                if (keyDistance is null || valueDistance is null)
                 {
                     return null;
                 }
 
-                bound[any.Name] = common;
-                return 1;
-            case LambdaType:
-                return argument is LambdaType ? 0 : null;
-            case ArrayType array when argument is ArrayType given:
-                return Match(array.Item, given.Item, bound);
-            case MapType map when argument is MapType given:
-                return Match(map.Key, given.Key, bound) + Match(map.Value, given.Value, bound);
+                return keyDistance + valueDistance;
             default:
-                return argument is null ? 1
-                    : parameter == argument ? 0
-                    : Casts.IsImplicit(argument, parameter) ? 10 + (parameter == SqlType.Double ? 5 : 0)
-                    : null;
+                return MatchConcreteType(parameter, argument);
         }
     }
 
-    private static SqlType? TimeOf(SqlType time, SqlType text) =>
-        text == SqlType.String && (time == SqlType.Date || time == SqlType.Time || time == SqlType.Timestamp) ? time : null;
+    private static int? MatchConcreteType(SqlType parameter, SqlType? argument)
+    {
+        if (argument is null)
+        {
+            return NullDistance;
+        }
+
+        if (parameter == argument)
+        {
+            return ExactDistance;
+        }
+
+        if (!Casts.IsImplicit(argument, parameter))
+        {
+            return null;
+        }
+
+        return parameter == SqlType.Double ? CastToDoubleDistance : CastDistance;
+    }
+
+    /// <summary>A variable that is already bound is widened to the type that it has in common with the argument.</summary>
+    private static bool TryBindVariable(string name, SqlType argument, Dictionary<string, SqlType> bound)
+    {
+        if (bound.TryAdd(name, argument))
+        {
+            return true;
+        }
+
+        var previous = bound[name];
+        var common = Casts.Common(previous, argument);
+        if (common is null && name == "ORDERED")
+        {
+            common = TimeOf(previous, argument) ?? TimeOf(argument, previous);
+        }
+
+        if (common is null)
+        {
+            return false;
+        }
+
+        bound[name] = common;
+        return true;
+    }
+
+    private static SqlType? TimeOf(SqlType time, SqlType text)
+    {
+        var isTemporal = time == SqlType.Date || time == SqlType.Time || time == SqlType.Timestamp;
+        return isTemporal && text == SqlType.String ? time : null;
+    }
 
     private static IEnumerable<string> Split(string text)
     {
@@ -157,16 +216,21 @@ internal sealed record Signature(IReadOnlyList<string> Names, IReadOnlyList<SqlT
         }
     }
 
-    private static (string Name, string Type) NameAndType(string text) =>
-        char.IsAsciiLetterLower(text[0]) && text.IndexOf(' ', StringComparison.Ordinal) is > 0 and var space
-            ? (text[..space], text[(space + 1)..])
-            : ("", text);
+    private static (string Name, string Type) NameAndType(string text)
+    {
+        var space = text.IndexOf(' ', StringComparison.Ordinal);
+        var hasName = char.IsAsciiLetterLower(text[0]) && space > 0;
+        return hasName ? (text[..space], text[(space + 1)..]) : ("", text);
+    }
 
     private static SqlType TypeOf(string text)
     {
-        if (text.IndexOf("=>", StringComparison.Ordinal) is > 0 and var arrow)
+        var arrow = text.IndexOf("=>", StringComparison.Ordinal);
+        if (arrow > 0)
         {
-            return new LambdaType([.. Split(text[1..text.LastIndexOf(')', arrow)]).Select(TypeOf)], TypeOf(text[(arrow + 2)..].Trim()));
+            var parameters = text[1..text.LastIndexOf(')', arrow)];
+            var result = text[(arrow + 2)..].Trim();
+            return new LambdaType([.. Split(parameters).Select(TypeOf)], TypeOf(result));
         }
 
         return new TypeReader(text, Variables).Read();

@@ -27,11 +27,23 @@ internal static class TableFunctions
         var rows = new List<object?> { new List<object?>() };
         foreach (var column in columns)
         {
-            CallGuard.Reserve(2L * rows.Count * ((3 * Sizes.Entry) + (IntPtr.Size * columns.Count)));
-            rows = [.. rows.Cast<List<object?>>()
-                .SelectMany(row => column is null ? [[.. row, null]] : new List<object?>[] { [.. row, null], [.. row, column] })];
+            var rowBytes = (3 * Sizes.Entry) + (IntPtr.Size * columns.Count);
+            CallGuard.Reserve(2L * rows.Count * rowBytes);
+            rows = [.. rows.Cast<List<object?>>().SelectMany(row => ExtendRow(row, column))];
         }
 
         return rows;
+    }
+
+    private static List<object?>[] ExtendRow(List<object?> row, object? column)
+    {
+        List<object?> withNull = [.. row, null];
+        if (column is null)
+        {
+            return [withNull];
+        }
+
+        List<object?> withColumn = [.. row, column];
+        return [withNull, withColumn];
     }
 }

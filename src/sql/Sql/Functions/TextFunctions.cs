@@ -10,6 +10,11 @@ internal static class TextFunctions
     /// <summary>The maximum length of a result that is built from shorter inputs, in characters or bytes.</summary>
     public const int MaxLength = 1 << 24;
 
+    private const int MaxCodePoint = 0x10FFFF;
+
+    /// <summary>The length of a Unicode escape: a backslash, a u, and four hexadecimal digits.</summary>
+    private const int EscapeLength = 6;
+
     public static void AddTo(FunctionCatalog catalog)
     {
         catalog.Define("UCASE", "The text in upper case.").Form("text STRING -> STRING", arguments => LetterCase.Upper(Text(arguments[0])));
@@ -26,11 +31,11 @@ internal static class TextFunctions
         catalog.Define("CONCAT_WS", "Joins texts or bytes with a separator between them; nulls are left out.")
             .Form(
                 "separator STRING, first STRING, texts STRING... -> STRING",
-                arguments => arguments[0] is string separator ? Join(separator, [.. arguments.Skip(1).OfType<string>()]) : null,
+                ConcatTextsWithSeparator,
                 takesNull: true)
             .Form(
                 "separator BYTES, first BYTES, bytes BYTES... -> BYTES",
-                arguments => arguments[0] is byte[] separator ? BytesFunctions.Join(separator, arguments.Skip(1).OfType<byte[]>()) : null,
+                ConcatBytesWithSeparator,
                 takesNull: true);
         catalog.Define("REPLACE", "Replaces one text by another wherever it occurs.")
             .Form("text STRING, old STRING, new STRING -> STRING", arguments => Replace(Text(arguments[0]), Text(arguments[1]), Text(arguments[2])));
@@ -39,16 +44,16 @@ internal static class TextFunctions
             "The part of a text or of bytes from a position on, counted from 1, or from the end where it is negative, with a length if given.")
             .Form(
                 "text STRING, position INTEGER -> STRING",
-                arguments => Text(arguments[0])[Range(Text(arguments[0]).Length, (int)arguments[1]!, int.MaxValue)])
+                arguments => SliceText(Text(arguments[0]), (int)arguments[1]!, int.MaxValue))
             .Form(
                 "text STRING, position INTEGER, length INTEGER -> STRING",
-                arguments => Text(arguments[0])[Range(Text(arguments[0]).Length, (int)arguments[1]!, (int)arguments[2]!)])
+                arguments => SliceText(Text(arguments[0]), (int)arguments[1]!, (int)arguments[2]!))
             .Form(
                 "bytes BYTES, position INTEGER -> BYTES",
-                arguments => ((byte[])arguments[0]!)[Range(((byte[])arguments[0]!).Length, (int)arguments[1]!, int.MaxValue)])
+                arguments => SliceBytes((byte[])arguments[0]!, (int)arguments[1]!, int.MaxValue))
             .Form(
                 "bytes BYTES, position INTEGER, length INTEGER -> BYTES",
-                arguments => ((byte[])arguments[0]!)[Range(((byte[])arguments[0]!).Length, (int)arguments[1]!, (int)arguments[2]!)]);
+                arguments => SliceBytes((byte[])arguments[0]!, (int)arguments[1]!, (int)arguments[2]!));
         AddPadding(catalog, "LPAD", "Brings a text or bytes to a length, by padding in front or by cutting at the end.", isLeft: true);
         AddPadding(catalog, "RPAD", "Brings a text or bytes to a length, by padding or cutting at the end.", isLeft: false);
         catalog.Define(
@@ -62,11 +67,7 @@ internal static class TextFunctions
                 arguments => Find(arguments, (int?)arguments[2], (int?)arguments[3]),
                 takesNull: true);
         catalog.Define("CHR", "The character of a number in Unicode, or of an escape such as \\u0041.")
-            .Form(
-                "code INTEGER -> STRING",
-                arguments => (int)arguments[0]! is >= 0 and <= 0x10FFFF and var code
-                    ? code <= char.MaxValue ? ((char)code).ToString() : char.ConvertFromUtf32(code)
-                    : null)
+            .Form("code INTEGER -> STRING", arguments => FromCodePoint((int)arguments[0]!))
             .Form("escape STRING -> STRING", arguments => Unescape(Text(arguments[0])));
         catalog.Define("MD5", "The MD5 hash of a text, in hexadecimal digits.")
             .Form("text STRING -> STRING", arguments => Convert.ToHexStringLower(MD5.HashData(Encoding.UTF8.GetBytes(Text(arguments[0])))));
@@ -83,15 +84,9 @@ internal static class TextFunctions
                 "text STRING, entries STRING, pairs STRING -> MAP<STRING, STRING>",
                 arguments => SplitToMap(Text(arguments[0]), Text(arguments[1]), Text(arguments[2])));
         catalog.Define("ELT", "The text at a position of the list, counted from 1; null outside of it.")
-            .Form(
-                "position INTEGER, texts STRING... -> STRING",
-                arguments => arguments[0] is int index && index > 0 && index < arguments.Length ? arguments[index] : null,
-                takesNull: true);
+            .Form("position INTEGER, texts STRING... -> STRING", GetTextAtPosition, takesNull: true);
         catalog.Define("FIELD", "The position of a text in the list behind it, counted from 1, or 0.")
-            .Form(
-                "text STRING, texts STRING... -> INTEGER",
-                arguments => arguments[0] is null || arguments.Length == 1 ? 0 : Math.Max(0, Array.IndexOf(arguments, arguments[0], 1)),
-                takesNull: true);
+            .Form("text STRING, texts STRING... -> INTEGER", arguments => FindPositionInList(arguments), takesNull: true);
         catalog.Define("COALESCE", "The first value that is not null.", category: "CONDITIONAL")
             .Form("first T, values T... -> T", arguments => arguments.FirstOrDefault(argument => argument is not null), takesNull: true);
         catalog.Define("IFNULL", "The first value, or the second where the first is null.", category: "CONDITIONAL")
@@ -129,43 +124,97 @@ internal static class TextFunctions
     private static void AddPadding(FunctionCatalog catalog, string name, string description, bool isLeft) => catalog.Define(name, description)
         .Form(
             "text STRING, length INTEGER, padding STRING -> STRING",
-            arguments => Pad(Text(arguments[0]).ToCharArray(), (int)arguments[1]!, Text(arguments[2]).ToCharArray(), isLeft) is { } padded
-                ? new string(padded)
-                : null)
+            arguments => PadText(Text(arguments[0]), (int)arguments[1]!, Text(arguments[2]), isLeft))
         .Form(
             "bytes BYTES, length INTEGER, padding BYTES -> BYTES",
             arguments => Pad((byte[])arguments[0]!, (int)arguments[1]!, (byte[])arguments[2]!, isLeft));
+
+    private static string? ConcatTextsWithSeparator(object?[] arguments) =>
+        arguments[0] is string separator ? Join(separator, [.. arguments.Skip(1).OfType<string>()]) : null;
+
+    private static byte[]? ConcatBytesWithSeparator(object?[] arguments) =>
+        arguments[0] is byte[] separator ? BytesFunctions.Join(separator, arguments.Skip(1).OfType<byte[]>()) : null;
+
+    private static string? FromCodePoint(int code) => code switch
+    {
+        < 0 or > MaxCodePoint => null,
+        <= char.MaxValue => ((char)code).ToString(),
+        _ => char.ConvertFromUtf32(code),
+    };
+
+    private static object? GetTextAtPosition(object?[] arguments)
+    {
+        if (arguments[0] is not int position || position <= 0 || position >= arguments.Length)
+        {
+            return null;
+        }
+
+        return arguments[position];
+    }
+
+    private static int FindPositionInList(object?[] arguments)
+    {
+        if (arguments[0] is null || arguments.Length == 1)
+        {
+            return 0;
+        }
+
+        return Math.Max(0, Array.IndexOf(arguments, arguments[0], 1));
+    }
 
     private static string Capitals(string text)
     {
         var result = new StringBuilder(text.Length);
         foreach (var character in text.TrimStart())
         {
-            result.Append(result.Length == 0 || char.IsWhiteSpace(result[^1]) ? char.ToUpperInvariant(character) : char.ToLowerInvariant(character));
+            var startsWord = result.Length == 0 || char.IsWhiteSpace(result[^1]);
+            result.Append(startsWord ? char.ToUpperInvariant(character) : char.ToLowerInvariant(character));
         }
 
         return result.ToString();
     }
 
     /// <summary>An empty search string matches before each character and at the end.</summary>
-    private static string Replace(string text, string old, string with)
+    private static string Replace(string text, string search, string replacement)
     {
-        var added = with.Length * (old.Length == 0 ? text.Length : text.AsSpan().Count(old) + 1L);
-        if (added > MaxLength && (long)text.Length / Math.Max(1, old.Length) * with.Length > MaxLength)
+        var estimatedMatches = search.Length == 0 ? text.Length : text.AsSpan().Count(search) + 1L;
+        var maxMatches = (long)text.Length / Math.Max(1, search.Length);
+        var addedLength = replacement.Length * estimatedMatches;
+        if (addedLength > MaxLength && maxMatches * replacement.Length > MaxLength)
         {
             throw new ArgumentException($"REPLACE makes texts of at most {MaxLength} characters.");
         }
 
-        CallGuard.ReserveText(added);
-        return old.Length > 0
-            ? text.Replace(old, with, StringComparison.Ordinal)
-            : text.Aggregate(new StringBuilder(with), (result, character) => result.Append(character).Append(with)).ToString();
+        CallGuard.ReserveText(addedLength);
+        if (search.Length > 0)
+        {
+            return text.Replace(search, replacement, StringComparison.Ordinal);
+        }
+
+        var result = new StringBuilder(replacement);
+        foreach (var character in text)
+        {
+            result.Append(character).Append(replacement);
+        }
+
+        return result.ToString();
     }
+
+    private static string SliceText(string text, int position, int length) => text[Range(text.Length, position, length)];
+
+    private static byte[] SliceBytes(byte[] bytes, int position, int length) =>
+        bytes[Range(bytes.Length, position, length)];
 
     private static Range Range(int size, int position, int length)
     {
         var start = position < 0 ? Math.Max(0, size + position) : Math.Clamp(position - 1, 0, size);
         return start..(start + Math.Clamp(length, 0, size - start));
+    }
+
+    private static string? PadText(string text, int length, string padding, bool isLeft)
+    {
+        var padded = Pad(text.ToCharArray(), length, padding.ToCharArray(), isLeft);
+        return padded is null ? null : new string(padded);
     }
 
     private static T[]? Pad<T>(T[] value, int length, T[] padding, bool isLeft)
@@ -187,11 +236,12 @@ internal static class TextFunctions
 
         CallGuard.ReserveText(length);
         var padded = new T[length];
-        var (start, added) = isLeft ? (length - value.Length, 0) : (0, value.Length);
-        value.CopyTo(padded, start);
+        var valueStart = isLeft ? length - value.Length : 0;
+        var paddingStart = isLeft ? 0 : value.Length;
+        value.CopyTo(padded, valueStart);
         for (var i = 0; i < length - value.Length; i++)
         {
-            padded[added + i] = padding[i % padding.Length];
+            padded[paddingStart + i] = padding[i % padding.Length];
         }
 
         return padded;
@@ -199,19 +249,32 @@ internal static class TextFunctions
 
     private static object Find(object?[] arguments, int? position, int? occurrence)
     {
-        if (arguments[0] is not string text || arguments[1] is not string part || position is not { } from || occurrence is not (> 0 and var left)
-            || from == 0 || Math.Abs((long)from) > text.Length)
+        if (arguments[0] is not string text || arguments[1] is not string part)
+        {
+            return 0;
+        }
+
+        var from = position ?? 0;
+        var remaining = occurrence ?? 0;
+        if (remaining <= 0 || from == 0 || Math.Abs((long)from) > text.Length)
         {
             return 0;
         }
 
         // In a backward search, the position is the last character that may be part of the match.
+        var start = from > 0 ? from - 1 : text.Length + from + 1 - part.Length;
         var step = Math.Sign(from);
-        for (var at = from > 0 ? from - 1 : text.Length + from + 1 - part.Length; at >= 0 && at <= text.Length - part.Length; at += step)
+        for (var index = start; index >= 0 && index <= text.Length - part.Length; index += step)
         {
-            if (string.CompareOrdinal(text, at, part, 0, part.Length) == 0 && --left == 0)
+            if (string.CompareOrdinal(text, index, part, 0, part.Length) != 0)
             {
-                return at + 1;
+                continue;
+            }
+
+            remaining--;
+            if (remaining == 0)
+            {
+                return index + 1;
             }
         }
 
@@ -220,7 +283,7 @@ internal static class TextFunctions
 
     private static string? Unescape(string text)
     {
-        if (text.Length < 6 || !text.StartsWith("\\u", StringComparison.Ordinal))
+        if (text.Length < EscapeLength || !text.StartsWith("\\u", StringComparison.Ordinal))
         {
             return null;
         }
@@ -228,10 +291,11 @@ internal static class TextFunctions
         var result = new StringBuilder();
         for (var i = 0; i < text.Length; i++)
         {
-            if (text[i] == '\\' && i + 6 <= text.Length && text[i + 1] == 'u')
+            if (text[i] == '\\' && i + EscapeLength <= text.Length && text[i + 1] == 'u')
             {
-                result.Append((char)ushort.Parse(text.AsSpan(i + 2, 4), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture));
-                i += 5;
+                var digits = text.AsSpan(i + 2, 4);
+                result.Append((char)ushort.Parse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture));
+                i += EscapeLength - 1;
             }
             else
             {
@@ -242,22 +306,30 @@ internal static class TextFunctions
         return result.ToString();
     }
 
-    private static List<object?> Split(string text, string delimiter) =>
-        delimiter.Length > 0 || text.Length == 0
-            ? [.. Allocations.Split(text, delimiter)]
-            : [.. Allocations.Characters(text)];
-
-    private static Dictionary<object, object?>? SplitToMap(string text, string entries, string pairs)
+    private static List<object?> Split(string text, string delimiter)
     {
-        if (entries.Length == 0 || pairs.Length == 0 || entries == pairs)
+        if (delimiter.Length == 0 && text.Length > 0)
+        {
+            return [.. Allocations.Characters(text)];
+        }
+
+        return [.. Allocations.Split(text, delimiter)];
+    }
+
+    private static Dictionary<object, object?>? SplitToMap(string text, string entryDelimiter, string pairDelimiter)
+    {
+        if (entryDelimiter.Length == 0 || pairDelimiter.Length == 0 || entryDelimiter == pairDelimiter)
         {
             return null;
         }
 
         var map = new Dictionary<object, object?>();
-        foreach (var parts in Allocations.Split(text, entries).Select(entry => entry.Split(pairs, 3)).Where(parts => parts.Length >= 2))
+        foreach (var entry in Allocations.Split(text, entryDelimiter))
         {
-            map[parts[0]] = parts[1];
+            if (entry.Split(pairDelimiter, 3) is [var key, var value, ..])
+            {
+                map[key] = value;
+            }
         }
 
         return map;

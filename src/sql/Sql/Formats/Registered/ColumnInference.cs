@@ -13,28 +13,29 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
     /// <exception cref="SqlException">A schema is missing or has no columns, or the statement names a schema and columns too.</exception>
     public CreateSource Complete(CreateSource create, SourceProperties properties, string topic, string keyFormat, string valueFormat)
     {
-        var added = new Dictionary<string, object?>(create.Properties, StringComparer.OrdinalIgnoreCase);
+        var completedProperties = new Dictionary<string, object?>(create.Properties, StringComparer.OrdinalIgnoreCase);
         var keys = Infer(
             new SchemaLocation(registry, topic, IsKey: true, properties.KeySchema),
             keyFormat,
-            keyFormat != "PROTOBUF",
-            create.Columns.Any(column => column.Kind == ColumnKind.Key),
-            added);
+            isBare: keyFormat != "PROTOBUF",
+            hasColumns: create.Columns.Any(column => column.Kind == ColumnKind.Key),
+            completedProperties);
         var values = Infer(
             new SchemaLocation(registry, topic, IsKey: false, properties.ValueSchema),
             valueFormat,
-            properties.WrapsSingleValue == false,
-            create.Columns.Any(column => column.Kind == ColumnKind.Value),
-            added);
+            isBare: properties.WrapsSingleValue == false,
+            hasColumns: create.Columns.Any(column => column.Kind == ColumnKind.Value),
+            completedProperties);
+        var keyQualifier = create.IsTable ? "PRIMARY" : null;
         return create with
         {
             Columns =
             [
                 .. create.Columns,
-                .. keys.Select(column => new ColumnDefinition(column.Name, column.Type, ColumnKind.Key, create.IsTable ? "PRIMARY" : null)),
+                .. keys.Select(column => new ColumnDefinition(column.Name, column.Type, ColumnKind.Key, keyQualifier)),
                 .. values.Select(column => new ColumnDefinition(column.Name, column.Type, ColumnKind.Value, null)),
             ],
-            Properties = added,
+            Properties = completedProperties,
         };
     }
 
@@ -42,24 +43,26 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
     /// <exception cref="SqlException">They differ.</exception>
     public void Check(Source sink)
     {
-        Check(new SchemaLocation(registry, sink.Topic, IsKey: true, sink.KeySchema), sink.KeyFormat, sink.KeyFormat != "PROTOBUF", sink.Keys);
-        Check(new SchemaLocation(registry, sink.Topic, IsKey: false, sink.ValueSchema), sink.ValueFormat, !sink.WrapsSingleValue, sink.Values);
+        var keyLocation = new SchemaLocation(registry, sink.Topic, IsKey: true, sink.KeySchema);
+        Check(keyLocation, sink.KeyFormat, isBare: sink.KeyFormat != "PROTOBUF", sink.Keys);
+        var valueLocation = new SchemaLocation(registry, sink.Topic, IsKey: false, sink.ValueSchema);
+        Check(valueLocation, sink.ValueFormat, isBare: !sink.WrapsSingleValue, sink.Values);
     }
 
-    private static void Check(SchemaLocation place, string format, bool isBare, IReadOnlyList<Column> columns)
+    private static void Check(SchemaLocation location, string format, bool isBare, IReadOnlyList<Column> columns)
     {
-        if (place.Settings.Id is null)
+        if (location.Settings.Id is null)
         {
             return;
         }
 
-        CheckFormat(place, format);
-        var registered = ColumnsOf(place, Find(place, format), isBare);
+        CheckFormat(location, format);
+        var registered = ColumnsOf(location, Find(location, format), isBare);
         var changed = columns.Where((column, index) => index >= registered.Count || registered[index] != column).ToList();
         if (changed.Count > 0)
         {
             throw new SqlException(
-                $"The registered {place.Part} schema has the columns [{Names(registered)}], and the statement does not have these in the same place "
+                $"The registered {location.Part} schema has the columns [{Names(registered)}], and the statement does not have these in the same place "
                     + $"and form: [{Names(changed)}].");
         }
     }
@@ -68,23 +71,23 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
 
     private static bool HasSchemas(string format) => format is "AVRO" or "JSON_SR" or "PROTOBUF";
 
-    private static void CheckFormat(SchemaLocation place, string format)
+    private static void CheckFormat(SchemaLocation location, string format)
     {
         if (!HasSchemas(format))
         {
-            var part = place.Part.ToUpperInvariant();
+            var part = location.Part.ToUpperInvariant();
             throw new SqlException(
                 $"{part}_SCHEMA_ID names a registered schema, which {format} does not use. Remove it, or choose a {part}_FORMAT such as AVRO.");
         }
     }
 
     private static IReadOnlyList<Column> Infer(
-        SchemaLocation place, string format, bool isBare, bool hasColumns, Dictionary<string, object?> properties)
+        SchemaLocation location, string format, bool isBare, bool hasColumns, Dictionary<string, object?> properties)
     {
-        var part = place.Part.ToUpperInvariant();
-        if (place.Settings.Id is not null)
+        var part = location.Part.ToUpperInvariant();
+        if (location.Settings.Id is not null)
         {
-            CheckFormat(place, format);
+            CheckFormat(location, format);
             if (hasColumns)
             {
                 throw new SqlException($"{part}_SCHEMA_ID brings its own columns. Remove either it or the statement's columns.");
@@ -95,97 +98,143 @@ internal sealed class ColumnInference(ISchemaRegistry? registry)
             return [];
         }
 
-        var registered = Find(place, format);
-        if (place.Settings.Name is null && registered is ProtobufSchema { MessageNames: { Count: > 1 } names })
+        var registered = Find(location, format);
+        if (location.Settings.Name is null && registered is ProtobufSchema { MessageNames: { Count: > 1 } names })
         {
             throw new SqlException(
-                $"The {place.Part} schema defines several messages: {string.Join(", ", names)}. Choose one with {part}_SCHEMA_FULL_NAME.");
+                $"The {location.Part} schema defines several messages: {string.Join(", ", names)}. Choose one with {part}_SCHEMA_FULL_NAME.");
         }
 
-        if (place.Settings.Id is not null)
+        if (location.Settings.Id is not null)
         {
             properties.TryAdd($"{part}_SCHEMA_FULL_NAME", registered.Name);
         }
 
-        var columns = ColumnsOf(place, registered, isBare);
-        if (place.IsKey && columns.Count != 1)
+        var columns = ColumnsOf(location, registered, isBare);
+        if (location.IsKey && columns.Count != 1)
         {
             throw new SqlException(
-                $"The key schema of the topic {place.Topic} has several fields, and only one can be taken as a key column. List the key columns in "
+                $"The key schema of the topic {location.Topic} has several fields, and only one can be taken as a key column. List the key columns in "
                     + "the statement.");
         }
 
         return columns;
     }
 
-    private static ParsedSchema Find(SchemaLocation place, string format)
+    private static ParsedSchema Find(SchemaLocation location, string format)
     {
         RegisteredSchema registered;
         try
         {
-            var registry = place.Required(format);
-            registered = SchemaLocation.Wait(place.Settings.Id is { } id ? registry.GetAsync(id) : registry.GetVersionAsync(place.Subject));
+            var registry = location.Required(format);
+            if (location.Settings.Id is { } id)
+            {
+                registered = SchemaLocation.Wait(registry.GetAsync(id));
+            }
+            else
+            {
+                registered = SchemaLocation.Wait(registry.GetVersionAsync(location.Subject));
+            }
         }
-        catch (RegistryException e) when (e.ErrorCode is >= 40400 and < 40500)
+        catch (RegistryException e) when (SchemaLocation.IsNotFound(e))
         {
-            throw new SqlException(place.Settings.Id is { } id
-                ? $"The registry has no schema with the id {id}, which is named for the {place.Part}s."
-                : $"The registry has no schema for the {place.Part}s of '{place.Topic}' under the subject {place.Subject}. Register one, or name the "
+            if (location.Settings.Id is { } id)
+            {
+                throw new SqlException($"The registry has no schema with the id {id}, which is named for the {location.Part}s.");
+            }
+
+            throw new SqlException(
+                $"The registry has no schema for the {location.Part}s of '{location.Topic}' under the subject {location.Subject}. Register one, or name the "
                     + "columns in the statement.");
         }
         catch (RegistryException e)
         {
-            throw new SqlException($"The {place.Part} schema of the topic {place.Topic} cannot be fetched from the registry: {e.Message}", e);
+            throw new SqlException($"The {location.Part} schema of the topic {location.Topic} cannot be fetched from the registry: {e.Message}", e);
         }
 
         var expected = SchemaBasedFormat.FormatOf(format);
         var actual = registered.Schema.Format;
-        return actual == expected ? registered.Schema : throw new SqlException(
-            $"The registered {place.Part} schema is of another kind than the statement says. Write "
-                + $"{place.Part.ToUpperInvariant()}_FORMAT='{(actual == SchemaFormat.Json ? "JSON_SR" : actual.ToString().ToUpperInvariant())}'.");
+        if (actual != expected)
+        {
+            var actualName = actual == SchemaFormat.Json ? "JSON_SR" : actual.ToString().ToUpperInvariant();
+            throw new SqlException(
+                $"The registered {location.Part} schema is of another kind than the statement says. Write "
+                    + $"{location.Part.ToUpperInvariant()}_FORMAT='{actualName}'.");
+        }
+
+        return registered.Schema;
     }
 
     /// <param name="isBare">Whether the data is the value of a single column.</param>
-    private static IReadOnlyList<Column> ColumnsOf(SchemaLocation place, ParsedSchema schema, bool isBare)
+    private static IReadOnlyList<Column> ColumnsOf(SchemaLocation location, ParsedSchema schema, bool isBare)
     {
         SqlType? type;
         try
         {
-            type = ColumnTypeOf(
-                SchemaCodec.Create(schema, SchemaBasedFormat.MessageOf(schema, place.Settings.Name)).Type, keepsNames: place.Settings.Id is not null);
+            var codec = SchemaCodec.Create(schema, SchemaBasedFormat.MessageOf(schema, location.Settings.Name));
+            type = ColumnTypeOf(codec.Type, keepsNames: location.Settings.Id is not null);
         }
         catch (FormatException e)
         {
             throw new SqlException(
-                $"The {place.Part} schema of the topic {place.Topic} cannot be turned into columns: {e.Message}");
+                $"The {location.Part} schema of the topic {location.Topic} cannot be turned into columns: {e.Message}");
         }
 
-        return (isBare, type) switch
+        if (isBare && type is not null)
         {
-            (true, not null) => [new Column(place.IsKey ? "ROWKEY" : "ROWVAL", type)],
-            (false, StructType { Fields.Count: > 0 } row) => [.. row.Fields.Select(field => new Column(field.Name, field.Type))],
-            (false, not (null or StructType)) => throw new SqlException(
-                "The registered schema describes a bare value, and not a record with fields. Add WRAP_SINGLE_VALUE=false to read it as one column."),
-            _ => throw new SqlException("No field of the registered schema has a type that a column can have."),
-        };
+            var name = location.IsKey ? "ROWKEY" : "ROWVAL";
+            return [new Column(name, type)];
+        }
+
+        if (type is null or StructType { Fields.Count: 0 })
+        {
+            throw new SqlException("No field of the registered schema has a type that a column can have.");
+        }
+
+        if (type is not StructType row)
+        {
+            throw new SqlException(
+                "The registered schema describes a bare value, and not a record with fields. Add WRAP_SINGLE_VALUE=false to read it as one column.");
+        }
+
+        return [.. row.Fields.Select(field => new Column(field.Name, field.Type))];
     }
 
     /// <summary>
     /// Maps a schema's type to a column type. Field names are converted to upper case like unquoted names, unless the schema was selected by its id.
     /// </summary>
     /// <returns>Null for a type that columns do not have. Fields of such types are left out.</returns>
-    public static SqlType? ColumnTypeOf(SqlType type, bool keepsNames) => type switch
+    public static SqlType? ColumnTypeOf(SqlType type, bool keepsNames)
     {
-        FloatType => SqlType.Double,
-        ArrayType array => ColumnTypeOf(array.Item, keepsNames) is { } item ? new ArrayType(item) : null,
-        MapType map => map.Key == SqlType.Integer || map.Key == SqlType.Bigint || map.Key == SqlType.Boolean || map.Key == SqlType.String
-            ? ColumnTypeOf(map.Value, keepsNames) is { } value ? new MapType(SqlType.String, value) : null
-            : null,
-        StructType fields => new StructType(
-            [.. fields.Fields.Select(field =>
-                    (Name: keepsNames ? field.Name : field.Name.ToUpperInvariant(), Type: ColumnTypeOf(field.Type, keepsNames)))
-                .Where(field => field.Type is not null)
-                .Select(field => (field.Name, field.Type!))]),
-        _ => type,
-    };
+        switch (type)
+        {
+            case FloatType:
+                return SqlType.Double;
+            case ArrayType array:
+                var itemType = ColumnTypeOf(array.Item, keepsNames);
+                return itemType is null ? null : new ArrayType(itemType);
+            case MapType map when !IsSupportedMapKey(map.Key):
+                return null;
+            case MapType map:
+                var valueType = ColumnTypeOf(map.Value, keepsNames);
+                return valueType is null ? null : new MapType(SqlType.String, valueType);
+            case StructType structType:
+                var fields = new List<(string Name, SqlType Type)>();
+                foreach (var field in structType.Fields)
+                {
+                    if (ColumnTypeOf(field.Type, keepsNames) is { } fieldType)
+                    {
+                        var name = keepsNames ? field.Name : field.Name.ToUpperInvariant();
+                        fields.Add((name, fieldType));
+                    }
+                }
+
+                return new StructType([.. fields]);
+            default:
+                return type;
+        }
+    }
+
+    private static bool IsSupportedMapKey(SqlType type) =>
+        type == SqlType.Integer || type == SqlType.Bigint || type == SqlType.Boolean || type == SqlType.String;
 }

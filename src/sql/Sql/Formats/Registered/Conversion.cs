@@ -16,7 +16,7 @@ internal static class Conversion
         (DecimalType digits, _) when to == SqlType.Bytes => value => Decimals.Unscaled(value, digits.Scale).ToByteArray(isBigEndian: true),
         (FloatType, _) when to == SqlType.Double => value => (double)(float)value,
         (_, FloatType) when from == SqlType.Double => value => (float)(double)value,
-        _ when from == to || (IsInt(from) && IsInt(to)) || (IsLong(from) && IsLong(to)) => value => value,
+        _ when HaveSameRepresentation(from, to) => value => value,
         _ when IsInt(from) && IsLong(to) => value => (long)(int)value,
         _ when to == SqlType.String && (IsInt(from) || IsLong(from)) =>
             value => Convert.ToString(value, System.Globalization.CultureInfo.InvariantCulture),
@@ -31,18 +31,21 @@ internal static class Conversion
         switch (from, to)
         {
             case (StructType source, StructType target):
-                var fields = target.Fields.Select(field => ColumnOf(source, target, field.Name) is >= 0 and var index
-                    ? (field.Name, field.Type, Index: index, Convert: ToSchema(source.Fields[index].Type, field.Type))
-                    : (field.Name, field.Type, Index: -1, Convert: null));
-                return OfFields([.. fields]);
+                var fields = new List<FieldConversion>();
+                foreach (var (name, type) in target.Fields)
+                {
+                    var index = ColumnOf(source, target, name);
+                    var convert = index >= 0 ? ToSchema(source.Fields[index].Type, type) : null;
+                    fields.Add(new FieldConversion(name, type, index, convert));
+                }
+
+                return CreateFieldsConverter([.. fields]);
             case (ArrayType source, ArrayType target):
                 return OfArrays(ToSchema(source.Item, target.Item));
             case (MapType source, MapType target):
                 return OfMaps(Casts.Find(source.Key, target.Key, isExact: true)!, ToSchema(source.Value, target.Value));
             case (_, FloatType):
-                return value => (float)(double)value is var number && float.IsFinite(number) == double.IsFinite((double)value)
-                    ? number
-                    : throw new FormatException($"{Values.TextOf(value, from)} is too large for the schema's type float.");
+                return value => NarrowToFloat((double)value, from);
             default:
                 return value => value;
         }
@@ -53,31 +56,56 @@ internal static class Conversion
     public static int ColumnOf(StructType columns, StructType schema, string field)
     {
         int IndexOf(string name) => columns.Fields.ToList().FindIndex(column => column.Name == name);
-        var upper = field.ToUpperInvariant();
-        return IndexOf(field) is >= 0 and var exact ? exact : schema.Fields.Any(other => other.Name == upper) ? -1 : IndexOf(upper);
+        var exactIndex = IndexOf(field);
+        if (exactIndex >= 0)
+        {
+            return exactIndex;
+        }
+
+        var upperName = field.ToUpperInvariant();
+        var belongsToOtherField = schema.Fields.Any(other => other.Name == upperName);
+        return belongsToOtherField ? -1 : IndexOf(upperName);
+    }
+
+    private static float NarrowToFloat(double value, SqlType type)
+    {
+        var narrowed = (float)value;
+        if (float.IsFinite(narrowed) != double.IsFinite(value))
+        {
+            throw new FormatException($"{Values.TextOf(value, type)} is too large for the schema's type float.");
+        }
+
+        return narrowed;
+    }
+
+    private static bool HaveSameRepresentation(SqlType from, SqlType to)
+    {
+        var areInts = IsInt(from) && IsInt(to);
+        var areLongs = IsLong(from) && IsLong(to);
+        return from == to || areInts || areLongs;
     }
 
     private static bool IsInt(SqlType type) => type == SqlType.Integer || type == SqlType.Date || type == SqlType.Time;
 
     private static bool IsLong(SqlType type) => type == SqlType.Bigint || type == SqlType.Timestamp;
 
-    private static Func<object, object?> OfArrays(Func<object, object?> item) => value =>
+    private static Func<object, object?> OfArrays(Func<object, object?> convertItem) => value =>
     {
         var items = new List<object?>();
         foreach (var entry in (IList)value)
         {
-            items.Add(entry is null ? null : item(entry));
+            items.Add(entry is null ? null : convertItem(entry));
         }
 
         return items;
     };
 
-    private static Func<object, object?> OfMaps(Func<object, object?> key, Func<object, object?> item) => value =>
+    private static Func<object, object?> OfMaps(Func<object, object?> convertKey, Func<object, object?> convertValue) => value =>
     {
         var entries = new Dictionary<object, object?>();
         foreach (var (name, entry) in (IDictionary<object, object?>)value)
         {
-            entries[key(name)!] = entry is null ? null : item(entry);
+            entries[convertKey(name)!] = entry is null ? null : convertValue(entry);
         }
 
         return entries;
@@ -88,22 +116,43 @@ internal static class Conversion
     /// </summary>
     private static Func<object, object?> OfStructs(StructType source, StructType target)
     {
-        var names = target.Fields.Select(field => field.Name).ToHashSet();
-        var fields = target.Fields.Select(field =>
+        var targetNames = target.Fields.Select(field => field.Name).ToHashSet();
+        string ToTargetName(string name) => targetNames.Contains(name) ? name : name.ToUpperInvariant();
+
+        var sourceNames = source.Fields.Select(field => ToTargetName(field.Name)).ToList();
+        var fields = new List<FieldConversion>();
+        foreach (var (name, type) in target.Fields)
         {
-            var index = source.Fields.ToList()
-                .FindLastIndex(entry => entry.Name == field.Name || (!names.Contains(entry.Name) && entry.Name.ToUpperInvariant() == field.Name));
-            var convert = index < 0
-                ? null
-                : FieldException.Convert(field.Name, field.Type, source.Fields[index].Type, from => Find(from, field.Type));
-            return (field.Name, field.Type, Index: index, Convert: convert);
-        });
-        return OfFields([.. fields]);
+            var index = sourceNames.LastIndexOf(name);
+            Func<object, object?>? convert = null;
+            if (index >= 0)
+            {
+                convert = FieldException.Convert(name, type, source.Fields[index].Type, from => Find(from, type));
+            }
+
+            fields.Add(new FieldConversion(name, type, index, convert));
+        }
+
+        return CreateFieldsConverter([.. fields]);
     }
 
-    /// <param name="fields">For each field of the result, the index of its value; -1 for none.</param>
-    private static Func<object, object?> OfFields((string Name, SqlType Type, int Index, Func<object, object?>? Convert)[] fields) =>
-        value => Array.ConvertAll(fields, field => field.Index >= 0 && ((object?[])value)[field.Index] is { } given
-            ? FieldException.Convert(field.Name, field.Type, given, field.Convert!)
-            : null);
+    private static Func<object, object?> CreateFieldsConverter(FieldConversion[] fields) => value =>
+    {
+        var result = new object?[fields.Length];
+        for (var i = 0; i < fields.Length; i++)
+        {
+            var field = fields[i];
+            if (field.SourceIndex >= 0 && ((object?[])value)[field.SourceIndex] is { } sourceValue)
+            {
+                result[i] = FieldException.Convert(field.Name, field.Type, sourceValue, field.Convert!);
+            }
+        }
+
+        return result;
+    };
+
+    /// <summary>How one field of the result is computed.</summary>
+    /// <param name="SourceIndex">The index of its value in the source struct; -1 for none.</param>
+    private readonly record struct FieldConversion(
+        string Name, SqlType Type, int SourceIndex, Func<object, object?>? Convert);
 }

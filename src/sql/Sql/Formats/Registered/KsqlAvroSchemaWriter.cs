@@ -15,10 +15,12 @@ internal static class KsqlAvroSchemaWriter
     public const string ValueName = $"{Namespace}.KsqlDataSourceSchema";
 
     /// <summary>The name of the record that holds a source's key. For RED_WIDGETS it is RedWidgetsKey.</summary>
-    public static string KeyNameOf(string source) =>
-        $"{Namespace}.{string.Concat(
-            source.Split('_', StringSplitOptions.RemoveEmptyEntries)
-                .Select(word => char.ToUpperInvariant(word[0]) + word[1..].ToLowerInvariant()))}Key";
+    public static string KeyNameOf(string source)
+    {
+        var words = source.Split('_', StringSplitOptions.RemoveEmptyEntries);
+        var capitalized = words.Select(word => char.ToUpperInvariant(word[0]) + word[1..].ToLowerInvariant());
+        return $"{Namespace}.{string.Concat(capitalized)}Key";
+    }
 
     /// <param name="name">The name of the root, if it is a record.</param>
     public static string Write(SqlType type, string name) => JsonWriting.ToText(json => WriteType(json, type, name, isRoot: true));
@@ -36,11 +38,11 @@ internal static class KsqlAvroSchemaWriter
         json.WriteStartObject();
         switch (type)
         {
-            case StructType fields:
+            case StructType structType:
                 json.WriteString("type", "record");
                 json.WriteString("name", name);
                 json.WriteStartArray("fields");
-                foreach (var (field, fieldType) in fields.Fields)
+                foreach (var (field, fieldType) in structType.Fields)
                 {
                     WriteField(json, field.Replace('.', '_'), fieldType, $"{name}_{field}");
                 }
@@ -66,11 +68,11 @@ internal static class KsqlAvroSchemaWriter
                 json.WriteEndObject();
                 json.WriteString("connect.name", name);
                 break;
-            case DecimalType digits:
+            case DecimalType decimalType:
                 json.WriteString("type", "bytes");
-                json.WriteNumber("scale", digits.Scale);
-                json.WriteNumber("precision", digits.Precision);
-                WriteLogicalType(json, ConnectNames.Decimal, "decimal", isRoot, digits);
+                json.WriteNumber("scale", decimalType.Scale);
+                json.WriteNumber("precision", decimalType.Precision);
+                WriteLogicalType(json, ConnectNames.Decimal, "decimal", isRoot, decimalType);
                 break;
             default:
                 json.WriteString("type", NameOf(type));
@@ -107,18 +109,18 @@ internal static class KsqlAvroSchemaWriter
     /// Writes the properties in Confluent's order, and like Confluent omits the version at the root. Registries treat schemas that differ in these
     /// points as different schemas.
     /// </summary>
-    private static void WriteLogicalType(Utf8JsonWriter json, string name, string logicalType, bool isRoot, DecimalType? digits = null)
+    private static void WriteLogicalType(Utf8JsonWriter json, string name, string logicalType, bool isRoot, DecimalType? decimalType = null)
     {
         if (!isRoot)
         {
             json.WriteNumber("connect.version", 1);
         }
 
-        if (digits is not null)
+        if (decimalType is not null)
         {
             json.WriteStartObject("connect.parameters");
-            json.WriteString(ConnectNames.Scale, digits.Scale.ToString(CultureInfo.InvariantCulture));
-            json.WriteString(ConnectNames.Precision, digits.Precision.ToString(CultureInfo.InvariantCulture));
+            json.WriteString(ConnectNames.Scale, decimalType.Scale.ToString(CultureInfo.InvariantCulture));
+            json.WriteString(ConnectNames.Precision, decimalType.Precision.ToString(CultureInfo.InvariantCulture));
             json.WriteEndObject();
         }
 

@@ -17,25 +17,30 @@ internal sealed class ProtoDefinition(string? nulls)
     /// <exception cref="SqlException">Protobuf cannot hold a column.</exception>
     public string Write(StructType row, string? name)
     {
-        var full = name is null || name.StartsWith(DefaultName, StringComparison.Ordinal) ? NextName() : name;
-        var dot = full.LastIndexOf('.');
-        foreach (var part in full.Split('.'))
+        var fullName = name is null || name.StartsWith(DefaultName, StringComparison.Ordinal) ? NextName() : name;
+        var dot = fullName.LastIndexOf('.');
+        foreach (var part in fullName.Split('.'))
         {
             CheckName(part);
         }
 
-        var message = MessageOf(full[(dot + 1)..], row.Fields);
-        return "syntax = \"proto3\";\n"
-            + $"{(dot < 0 ? "" : $"package {full[..dot]};\n")}{string.Concat(_imports.Select(import => $"import \"{import}\";\n"))}{message}";
+        var message = MessageOf(fullName[(dot + 1)..], row.Fields);
+        var package = dot < 0 ? "" : $"package {fullName[..dot]};\n";
+        var imports = string.Concat(_imports.Select(import => $"import \"{import}\";\n"));
+        return "syntax = \"proto3\";\n" + package + imports + message;
     }
 
-    private string NextName() => DefaultName + (++_unnamed).ToString(CultureInfo.InvariantCulture);
+    private string NextName()
+    {
+        _unnamed++;
+        return DefaultName + _unnamed.ToString(CultureInfo.InvariantCulture);
+    }
 
     /// <summary>Writes a message. The nested messages that its fields need follow the fields.</summary>
     private string MessageOf(string name, IReadOnlyList<(string Name, SqlType Type)> fields)
     {
         var declarations = new StringBuilder();
-        var inner = new StringBuilder();
+        var nestedMessages = new StringBuilder();
         for (var i = 0; i < fields.Count; i++)
         {
             var (field, type) = fields[i];
@@ -46,62 +51,86 @@ internal sealed class ProtoDefinition(string? nulls)
                     throw new SqlException($"Protobuf has no lists of lists or maps, and `{field}` is {type}."),
                 ArrayType array => ("repeated ", array.Item),
                 MapType => ("repeated ", type),
-                _ => (nulls == "OPTIONAL" ? "optional " : "", type),
+                _ when nulls == "OPTIONAL" => ("optional ", type),
+                _ => ("", type),
             };
-            declarations.Append(
-                CultureInfo.InvariantCulture, $"{label}{TypeOf(item, isItem: type is ArrayType, inner)} {field} = {i + 1}{OptionsOf(item)};\n");
+            var typeName = TypeOf(item, isItem: type is ArrayType, nestedMessages);
+            declarations.Append(CultureInfo.InvariantCulture, $"{label}{typeName} {field} = {i + 1}{OptionsOf(item)};\n");
         }
 
-        return $"message {name} {{\n{declarations}{inner}}}\n";
+        return $"message {name} {{\n{declarations}{nestedMessages}}}\n";
     }
 
     /// <summary>Checks a name before it becomes part of a Protobuf file, because a name in backticks can contain any characters.</summary>
     private static void CheckName(string name)
     {
-        if (name.Length == 0 || char.IsAsciiDigit(name[0]) || !name.All(character => char.IsAsciiLetterOrDigit(character) || character == '_'))
+        var hasValidCharacters = name.All(character => char.IsAsciiLetterOrDigit(character) || character == '_');
+        if (name.Length == 0 || char.IsAsciiDigit(name[0]) || !hasValidCharacters)
         {
             throw new SqlException(
                 $"Schema is not compatible with PROTOBUF: the name `{name}` does not consist of letters, digits and '_', or starts with a digit.");
         }
     }
 
-    private static string OptionsOf(SqlType type) => type is not DecimalType digits ? "" : string.Create(
-        CultureInfo.InvariantCulture,
-        $" [{ProtoNames.MetaOption} = {{ params: [{{ value: \"{digits.Precision}\", key: \"precision\" }}, {{ value: \"{digits.Scale}\", key: \"scale\" }}] }}]");
+    private static string OptionsOf(SqlType type)
+    {
+        if (type is not DecimalType decimalType)
+        {
+            return "";
+        }
 
-    private string TypeOf(SqlType type, bool isItem, StringBuilder inner)
+        var precision = FormatParameter("precision", decimalType.Precision);
+        var scale = FormatParameter("scale", decimalType.Scale);
+        return $" [{ProtoNames.MetaOption} = {{ params: [{precision}, {scale}] }}]";
+
+        static string FormatParameter(string key, int value) =>
+            string.Create(CultureInfo.InvariantCulture, $"{{ value: \"{value}\", key: \"{key}\" }}");
+    }
+
+    /// <summary>Returns the Protobuf name of a type, and adds the nested message or import that it needs.</summary>
+    private string TypeOf(SqlType type, bool isItem, StringBuilder nestedMessages)
     {
         switch (type)
         {
             case StructType row:
                 var name = NextName();
-                inner.Append(MessageOf(name, row.Fields));
+                nestedMessages.Append(MessageOf(name, row.Fields));
                 return name;
             case MapType map:
                 var entry = NextName() + ProtoNames.Entry;
-                inner.Append(MessageOf(entry, [("key", map.Key), ("value", map.Value)]));
+                nestedMessages.Append(MessageOf(entry, [("key", map.Key), ("value", map.Value)]));
                 return entry;
             case DecimalType:
-                return Import("confluent/type/decimal.proto", ProtoNames.Decimal);
+                return ImportType("confluent/type/decimal.proto", ProtoNames.Decimal);
         }
 
-        return type == SqlType.Date ? Import("google/type/date.proto", ProtoNames.Date)
-            : type == SqlType.Time ? Import("google/type/timeofday.proto", ProtoNames.TimeOfDay)
-            : type == SqlType.Timestamp ? Import("google/protobuf/timestamp.proto", ProtoNames.Timestamp)
-            : type == SqlType.Integer ? Scalar("int32", "Int32Value")
-            : type == SqlType.Bigint ? Scalar("int64", "Int64Value")
-            : type == SqlType.Double ? Scalar("double", "DoubleValue")
-            : type == SqlType.Boolean ? Scalar("bool", "BoolValue")
-            : type == SqlType.String ? Scalar("string", "StringValue")
-            : Scalar("bytes", "BytesValue");
+        return type switch
+        {
+            _ when type == SqlType.Date => ImportType("google/type/date.proto", ProtoNames.Date),
+            _ when type == SqlType.Time => ImportType("google/type/timeofday.proto", ProtoNames.TimeOfDay),
+            _ when type == SqlType.Timestamp => ImportType("google/protobuf/timestamp.proto", ProtoNames.Timestamp),
+            _ when type == SqlType.Integer => ChooseScalar("int32", "Int32Value"),
+            _ when type == SqlType.Bigint => ChooseScalar("int64", "Int64Value"),
+            _ when type == SqlType.Double => ChooseScalar("double", "DoubleValue"),
+            _ when type == SqlType.Boolean => ChooseScalar("bool", "BoolValue"),
+            _ when type == SqlType.String => ChooseScalar("string", "StringValue"),
+            _ => ChooseScalar("bytes", "BytesValue"),
+        };
 
-        string Scalar(string plain, string wrapper) =>
-            nulls == "WRAPPER" && !isItem ? Import("google/protobuf/wrappers.proto", $"google.protobuf.{wrapper}") : plain;
+        string ChooseScalar(string primitive, string wrapper)
+        {
+            if (nulls != "WRAPPER" || isItem)
+            {
+                return primitive;
+            }
 
-        string Import(string file, string imported)
+            return ImportType("google/protobuf/wrappers.proto", $"google.protobuf.{wrapper}");
+        }
+
+        string ImportType(string file, string typeName)
         {
             _imports.Add(file);
-            return imported;
+            return typeName;
         }
     }
 }

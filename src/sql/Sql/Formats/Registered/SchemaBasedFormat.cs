@@ -17,8 +17,8 @@ internal sealed class SchemaBasedFormat : RowFormat
     private readonly SchemaFormat _format;
     private readonly SqlType _type;
     private readonly ParsedSchema _own;
-    private readonly Lazy<Target> _target;
-    private readonly ConcurrentDictionary<(int? Id, Guid? Guid, string Message), Origin> _origins = [];
+    private readonly Lazy<SchemaWriter> _target;
+    private readonly ConcurrentDictionary<(int? Id, Guid? Guid, string Message), SchemaReader> _origins = [];
 
     /// <exception cref="SqlException">The format cannot hold the columns, or there is no registry.</exception>
     public SchemaBasedFormat(string name, IReadOnlyList<Column> columns, bool isWrapped, SchemaLocation place)
@@ -32,7 +32,7 @@ internal sealed class SchemaBasedFormat : RowFormat
         }
 
         _format = FormatOf(name);
-        IsBare = columns.Count == 1 && !isWrapped && (name is "AVRO" or "JSON_SR" || (name == "PROTOBUF_NOSR" && columns[0].Type is StructType));
+        IsBare = columns.Count == 1 && !isWrapped && CanWriteUnwrapped(name, columns[0].Type);
         _type = IsBare ? columns[0].Type : new StructType([.. columns.Select(column => (column.Name, column.Type))]);
         CheckMaps(_type, _format switch
         {
@@ -49,8 +49,8 @@ internal sealed class SchemaBasedFormat : RowFormat
             throw new SqlException($"Schema is not compatible with {name}: {e.Message}");
         }
 
-        // PublicationOnly does not cache exceptions: a registry that fails once may respond to the next time.
-        _target = new Lazy<Target>(CreateTarget, LazyThreadSafetyMode.PublicationOnly);
+        // PublicationOnly does not cache exceptions: a registry that fails once may respond the next time.
+        _target = new Lazy<SchemaWriter>(CreateTarget, LazyThreadSafetyMode.PublicationOnly);
     }
 
     public override bool IsBare { get; }
@@ -58,8 +58,12 @@ internal sealed class SchemaBasedFormat : RowFormat
     private bool IsRegistered => _name != "PROTOBUF_NOSR";
 
     /// <summary>The schema format for a format name in a statement.</summary>
-    public static SchemaFormat FormatOf(string name) =>
-        name == "AVRO" ? SchemaFormat.Avro : name == "JSON_SR" ? SchemaFormat.Json : SchemaFormat.Protobuf;
+    public static SchemaFormat FormatOf(string name) => name switch
+    {
+        "AVRO" => SchemaFormat.Avro,
+        "JSON_SR" => SchemaFormat.Json,
+        _ => SchemaFormat.Protobuf,
+    };
 
     /// <summary>Registers the schema that this format writes with as the newest version of the subject.</summary>
     /// <param name="onlyFirst">Whether to do nothing if the subject already has a schema.</param>
@@ -74,13 +78,17 @@ internal sealed class SchemaBasedFormat : RowFormat
         try
         {
             var newest = _place.FindVersion();
-            if (_place.Settings.Id is { } id ? newest?.Id == id : onlyFirst && newest is not null)
+            if (_place.Settings.Id is { } id)
             {
-                return;
+                if (newest?.Id != id)
+                {
+                    RegisterSchema(FetchSchema(id).Schema);
+                }
             }
-
-            var schema = _place.Settings.Id is { } given ? SchemaLocation.Wait(_place.Registry!.GetAsync(given)).Schema : _own;
-            SchemaLocation.Wait(_place.Registry!.RegisterAsync(_place.Subject, new SchemaDefinition(_format, schema.CanonicalText)));
+            else if (!onlyFirst || newest is null)
+            {
+                RegisterSchema(_own);
+            }
         }
         catch (RegistryException e)
         {
@@ -89,12 +97,17 @@ internal sealed class SchemaBasedFormat : RowFormat
     }
 
     /// <returns>The newest version of the subject; null if it is the derived schema, or if the statement names a schema id.</returns>
-    /// <exception cref="SqlException">The registry does not tell it.</exception>
+    /// <exception cref="SqlException">The registry request fails.</exception>
     public int? FindForeignVersion()
     {
+        if (!IsRegistered || _place.Settings.Id is not null)
+        {
+            return null;
+        }
+
         try
         {
-            var newest = IsRegistered && _place.Settings.Id is null ? _place.FindVersion() : null;
+            var newest = _place.FindVersion();
             return newest?.Schema.CanonicalText == _own.CanonicalText ? null : newest?.Version;
         }
         catch (RegistryException e)
@@ -106,7 +119,9 @@ internal sealed class SchemaBasedFormat : RowFormat
     public override void Write(object?[] value, IBufferWriter<byte> destination)
     {
         var data = IsBare ? value[0] : value;
-        _target.Value.Write(data is null ? null : _target.Value.Fit(data), destination);
+        var writer = _target.Value;
+        var converted = data is null ? null : writer.Convert(data);
+        writer.Write(converted, destination);
     }
 
     public override object?[] Read(ReadOnlySpan<byte> bytes)
@@ -116,24 +131,47 @@ internal sealed class SchemaBasedFormat : RowFormat
             return [];
         }
 
-        var origin = FindOrigin(bytes, out var length);
-        var value = origin.Read(bytes[length..]) is { } data ? origin.Fit.Value(data) : null;
-        return IsBare ? [value] : (object?[]?)value ?? new object?[Columns.Count];
+        var reader = FindOrigin(bytes, out var frameLength);
+        var data = reader.Read(bytes[frameLength..]);
+        var value = data is null ? null : reader.Convert.Value(data);
+        if (IsBare)
+        {
+            return [value];
+        }
+
+        return (object?[]?)value ?? new object?[Columns.Count];
     }
 
     /// <summary>Writes as other programs do: with the newest schema of the topic.</summary>
     /// <param name="valueOf">Makes the value for the schema's own type.</param>
     public void WriteAsOthers(Func<SqlType, object?> valueOf, IBufferWriter<byte> destination)
     {
-        var target = IsRegistered && _place.FindVersion() is { } newest ? TargetOf(newest) : _target.Value;
-        target.Write(valueOf(target.Codec.Type), destination);
+        var writer = IsRegistered && _place.FindVersion() is { } newest ? TargetOf(newest) : _target.Value;
+        writer.Write(valueOf(writer.Codec.Type), destination);
     }
 
     /// <summary>Reads as other programs do: without regard to columns.</summary>
     public (object? Value, SqlType Type) ReadAsOthers(ReadOnlySpan<byte> bytes)
     {
-        var origin = FindOrigin(bytes, out var length);
-        return (origin.Read(bytes[length..]), origin.Codec.Type);
+        var reader = FindOrigin(bytes, out var frameLength);
+        return (reader.Read(bytes[frameLength..]), reader.Codec.Type);
+    }
+
+    private static bool CanWriteUnwrapped(string formatName, SqlType type) => formatName switch
+    {
+        "AVRO" or "JSON_SR" => true,
+        "PROTOBUF_NOSR" => type is StructType,
+        _ => false,
+    };
+
+    private RegisteredSchema FetchSchema(int id) => SchemaLocation.Wait(_place.Registry!.GetAsync(id));
+
+    private RegisteredSchema FetchSchema(Guid guid) => SchemaLocation.Wait(_place.Registry!.GetAsync(guid));
+
+    private RegisteredSchema RegisterSchema(ParsedSchema schema)
+    {
+        var definition = new SchemaDefinition(_format, schema.CanonicalText);
+        return SchemaLocation.Wait(_place.Registry!.RegisterAsync(_place.Subject, definition));
     }
 
     private string Define() => _format switch
@@ -143,38 +181,39 @@ internal sealed class SchemaBasedFormat : RowFormat
         _ => new ProtoDefinition(_place.Settings.Nulls).Write((StructType)_type, _place.Settings.Name),
     };
 
-    private Target CreateTarget()
+    private SchemaWriter CreateTarget()
     {
         if (!IsRegistered)
         {
-            return new Target([], SchemaCodec.Create(_own, [0]), value => value);
+            return new SchemaWriter([], SchemaCodec.Create(_own, [0]), value => value);
         }
 
         if (_place.Settings.Id is { } id)
         {
-            var target = TargetOf(SchemaLocation.Wait(_place.Registry!.GetAsync(id)));
-            return target with { Fit = Conversion.Find(_type, target.Codec.Type) };
+            var writer = TargetOf(FetchSchema(id));
+            return writer with { Convert = Conversion.Find(_type, writer.Codec.Type) };
         }
 
         if (new SubjectVersions(_place, _own, _type).FindForWriting() is not { } found)
         {
-            return TargetOf(SchemaLocation.Wait(_place.Registry!.RegisterAsync(_place.Subject, new SchemaDefinition(_format, _own.CanonicalText))));
+            return TargetOf(RegisterSchema(_own));
         }
 
-        var other = TargetOf(found);
-        return other with
+        var foundWriter = TargetOf(found);
+        return foundWriter with
         {
-            Fit = Conversion.ToSchema(_type, other.Codec.Type),
+            Convert = Conversion.ToSchema(_type, foundWriter.Codec.Type),
             Validator = _format == SchemaFormat.Json ? found.Schema.CreateJsonCodec() : null,
         };
     }
 
-    private Target TargetOf(RegisteredSchema registered)
+    private SchemaWriter TargetOf(RegisteredSchema registered)
     {
         var message = MessageOf(registered.Schema, _place.Settings.Name);
         var frame = new ArrayBufferWriter<byte>();
         SchemaFrame.OfId(registered.Id, message).Write(frame);
-        return new Target(frame.WrittenSpan.ToArray(), SchemaCodec.Create(registered.Schema, message, padsDecimals: !_place.IsKey), value => value)
+        var codec = SchemaCodec.Create(registered.Schema, message, padsDecimals: !_place.IsKey);
+        return new SchemaWriter(frame.WrittenSpan.ToArray(), codec, value => value)
         {
             Rules = DataRules.Of(registered, RuleMode.Write),
             Message = message
@@ -182,43 +221,65 @@ internal sealed class SchemaBasedFormat : RowFormat
     }
 
     /// <summary>The indexes of the Protobuf message with this name, or else of the first message.</summary>
-    public static IReadOnlyList<int> MessageOf(ParsedSchema schema, string? name) =>
-        schema is ProtobufSchema file ? [Math.Max(0, file.MessageNames.ToList().IndexOf(name ?? ""))] : [];
-
-    /// <param name="length">The length of the frame that precedes the data.</param>
-    private Origin FindOrigin(ReadOnlySpan<byte> bytes, out int length)
+    public static IReadOnlyList<int> MessageOf(ParsedSchema schema, string? name)
     {
-        length = 0;
-        if (!IsRegistered)
+        if (schema is not ProtobufSchema file)
         {
-            return _origins.GetOrAdd((null, null, ""), _ => new Origin(_target.Value.Codec, new(() => value => value)));
+            return [];
         }
 
-        if (!SchemaFrame.TryRead(bytes, _format, out var frame, out length))
+        var index = file.MessageNames.ToList().IndexOf(name ?? "");
+        return [Math.Max(0, index)];
+    }
+
+    /// <param name="frameLength">The length of the frame that precedes the data.</param>
+    private SchemaReader FindOrigin(ReadOnlySpan<byte> bytes, out int frameLength)
+    {
+        frameLength = 0;
+        if (!IsRegistered)
+        {
+            return _origins.GetOrAdd((null, null, ""), _ => new SchemaReader(_target.Value.Codec, new(() => value => value)));
+        }
+
+        if (!SchemaFrame.TryRead(bytes, _format, out var frame, out frameLength))
         {
             throw new FormatException($"The {_place.Part} does not begin with the id of a schema, as data in the format {_name} does.");
         }
 
-        var key = (frame!.Id, frame.Guid, frame.MessageIndexes is [] or [0] ? "" : string.Join(',', frame.MessageIndexes));
-        if (!_origins.TryGetValue(key, out var origin))
+        var message = frame!.MessageIndexes is [] or [0] ? "" : string.Join(',', frame.MessageIndexes);
+        var key = (frame.Id, frame.Guid, message);
+        if (!_origins.TryGetValue(key, out var reader))
         {
-            var registered = SchemaLocation.Wait(frame.Id is { } id ? _place.Registry!.GetAsync(id) : _place.Registry!.GetAsync(frame.Guid!.Value));
-            var codec = SchemaCodec.Create(
-                registered.Schema.Format == _format
-                    ? registered.Schema
-                    : throw new FormatException($"The schema {registered.Id} is one of {registered.Schema.Format}, and the format is {_name}."),
-                frame.MessageIndexes);
-            // PublicationOnly does not cache exceptions: running out of memory once must not be permanent.
-            var fit = new Lazy<Func<object, object?>>(() => Conversion.Find(codec.Type, _type), LazyThreadSafetyMode.PublicationOnly);
-            origin = _origins[key] = new Origin(codec, fit) { Rules = DataRules.Of(registered, RuleMode.Read), Message = frame.MessageIndexes };
+            reader = CreateReader(frame);
+            _origins[key] = reader;
         }
 
-        return origin;
+        return reader;
+    }
+
+    private SchemaReader CreateReader(SchemaFrame frame)
+    {
+        var registered = frame.Id is { } id ? FetchSchema(id) : FetchSchema(frame.Guid!.Value);
+        if (registered.Schema.Format != _format)
+        {
+            throw new FormatException(
+                $"The schema {registered.Id} is one of {registered.Schema.Format}, and the format is {_name}.");
+        }
+
+        var codec = SchemaCodec.Create(registered.Schema, frame.MessageIndexes);
+        // PublicationOnly does not cache exceptions: running out of memory once must not be permanent.
+        var convert = new Lazy<Func<object, object?>>(
+            () => Conversion.Find(codec.Type, _type), LazyThreadSafetyMode.PublicationOnly);
+        return new SchemaReader(codec, convert)
+        {
+            Rules = DataRules.Of(registered, RuleMode.Read),
+            Message = frame.MessageIndexes,
+        };
     }
 
     /// <param name="Frame">The bytes that identify the schema, written before the data.</param>
-    /// <param name="Fit">Converts column values to the schema's types.</param>
-    private sealed record Target(byte[] Frame, SchemaCodec Codec, Func<object, object?> Fit)
+    /// <param name="Convert">Converts column values to the schema's types.</param>
+    private sealed record SchemaWriter(byte[] Frame, SchemaCodec Codec, Func<object, object?> Convert)
     {
         /// <summary>The data rules of the schema; null if it has none to run.</summary>
         public DataRules? Rules { get; init; }
@@ -250,14 +311,22 @@ internal sealed class SchemaBasedFormat : RowFormat
         }
     }
 
-    /// <param name="Fit">Converts the schema's values to the column types.</param>
-    private sealed record Origin(SchemaCodec Codec, Lazy<Func<object, object?>> Fit)
+    /// <param name="Convert">Converts the schema's values to the column types.</param>
+    private sealed record SchemaReader(SchemaCodec Codec, Lazy<Func<object, object?>> Convert)
     {
-        /// <inheritdoc cref="Target.Rules"/>
+        /// <inheritdoc cref="SchemaWriter.Rules"/>
         public DataRules? Rules { get; init; }
 
         public IReadOnlyList<int>? Message { get; init; }
 
-        public object? Read(ReadOnlySpan<byte> data) => Codec.Read(Rules is null ? data : Rules.Run(data.ToArray(), Message).Span);
+        public object? Read(ReadOnlySpan<byte> data)
+        {
+            if (Rules is not null)
+            {
+                data = Rules.Run(data.ToArray(), Message).Span;
+            }
+
+            return Codec.Read(data);
+        }
     }
 }

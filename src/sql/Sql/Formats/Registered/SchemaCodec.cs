@@ -18,11 +18,17 @@ internal abstract class SchemaCodec(SqlType type)
     /// <param name="messageIndexes">Which message of a Protobuf file the data is.</param>
     /// <param name="padsDecimals">For writing JSON, as in <see cref="SqlJsonCodec"/>.</param>
     /// <exception cref="FormatException">SQL has no types for the schema.</exception>
-    public static SchemaCodec Create(ParsedSchema schema, IReadOnlyList<int> messageIndexes, bool padsDecimals = false) => schema is JsonSchema json
-        ? new JsonDocumentCodec(new JsonShapes().Of(json.Root), padsDecimals)
-        : new Binary(ValueCodec.Create(schema, messageIndexes, SqlForm.Instance));
+    public static SchemaCodec Create(ParsedSchema schema, IReadOnlyList<int> messageIndexes, bool padsDecimals = false)
+    {
+        if (schema is JsonSchema json)
+        {
+            return new JsonDocumentCodec(new JsonShapes().Of(json.Root), padsDecimals);
+        }
 
-    private sealed class Binary(ValueCodec codec) : SchemaCodec(SqlForm.TypeOf(codec.Type))
+        return new BinaryCodec(ValueCodec.Create(schema, messageIndexes, SqlForm.Instance));
+    }
+
+    private sealed class BinaryCodec(ValueCodec codec) : SchemaCodec(SqlForm.TypeOf(codec.Type))
     {
         public override void Write(object? value, IBufferWriter<byte> destination) => codec.Write(value, destination);
 

@@ -12,15 +12,18 @@ internal sealed record SchemaSettings(int? Id = null, string? Name = null, strin
     public int? Version { get; init; }
 
     /// <summary>The settings that a query's results inherit from its source: only the message name, and only for Protobuf.</summary>
-    public SchemaSettings InheritedBy(string format, string sourceFormat) =>
-        new(Name: format == "PROTOBUF" && sourceFormat == "PROTOBUF" ? Name : null);
+    public SchemaSettings InheritedBy(string format, string sourceFormat)
+    {
+        var inheritsName = format == "PROTOBUF" && sourceFormat == "PROTOBUF";
+        return inheritsName ? new SchemaSettings(Name: Name) : new SchemaSettings();
+    }
 }
 
 /// <summary>Where the schema of a topic's keys or values is kept.</summary>
 /// <param name="Registry">Null if there is no schema registry.</param>
 internal sealed record SchemaLocation(ISchemaRegistry? Registry, string Topic, bool IsKey, SchemaSettings Settings)
 {
-    public string Subject => $"{Topic}-{(IsKey ? "key" : "value")}";
+    public string Subject => $"{Topic}-{Part}";
 
     public string Part => IsKey ? "key" : "value";
 
@@ -41,13 +44,16 @@ internal sealed record SchemaLocation(ISchemaRegistry? Registry, string Topic, b
     /// </summary>
     public static T Wait<T>(ValueTask<T> result) => result.IsCompleted ? result.Result : result.AsTask().GetAwaiter().GetResult();
 
+    /// <summary>The registry's error codes are an HTTP status followed by two digits.</summary>
+    public static bool IsNotFound(RegistryException error) => error.ErrorCode is >= 40400 and < 40500;
+
     private static RegisteredSchema? OrNull(Func<ValueTask<RegisteredSchema>> find)
     {
         try
         {
             return Wait(find());
         }
-        catch (RegistryException e) when (e.ErrorCode is >= 40400 and < 40500)
+        catch (RegistryException e) when (IsNotFound(e))
         {
             return null;
         }

@@ -7,7 +7,7 @@ namespace Milena.Sql.Formats;
 /// <summary>SQL's values for the codecs: a struct is the array of its fields, and dates and times are their numbers.</summary>
 internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
 {
-    /// <summary>A byte holds more than two digits.</summary>
+    /// <summary>A generous bound for an unscaled decimal, because each byte holds more than two digits.</summary>
     private const int MaxBytes = Decimals.MaxDigits;
 
     public static SqlForm Instance { get; } = new();
@@ -32,14 +32,23 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
     public override object OfNumber(DataType type, long number, int ticks = 0) =>
         type.Kind == DataKind.Timestamp ? number : (object)checked((int)number);
 
-    public override object OfDecimal(DataType type, ReadOnlySpan<byte> unscaled, int? scale) =>
-        scale is { } own ? Decimals.Fit(DecimalOf(unscaled, own), new DecimalType(type.Precision, type.Scale)) : DecimalOf(unscaled, type.Scale);
+    public override object OfDecimal(DataType type, ReadOnlySpan<byte> unscaled, int? scale)
+    {
+        if (scale is not { } valueScale)
+        {
+            return DecimalOf(unscaled, type.Scale);
+        }
+
+        return Decimals.Fit(DecimalOf(unscaled, valueScale), new DecimalType(type.Precision, type.Scale));
+    }
 
     public override bool IsStruct(object value) => value is object?[];
 
     public override bool TryGetField(DataType type, object value, int position, out object? field)
     {
-        field = type.Kind != DataKind.Choice || ChosenOf((object?[])value) == position ? ((object?[])value)[position] : null;
+        var fields = (object?[])value;
+        var isUnchosenAlternative = type.Kind == DataKind.Choice && ChosenOf(fields) != position;
+        field = isUnchosenAlternative ? null : fields[position];
         return field is not null || type.Fields[position].Type.Default is null;
     }
 
@@ -52,9 +61,11 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
             return false;
         }
 
-        if (ChosenOf(choice) is >= 0 and var position)
+        var position = ChosenOf(choice);
+        if (position >= 0)
         {
-            (name, chosen) = (type.Fields[position].Name, choice[position]);
+            name = type.Fields[position].Name;
+            chosen = choice[position];
         }
 
         return true;
@@ -62,9 +73,15 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
 
     public override DataKind? FindTime(DataType type, object value, out long number, out int ticks)
     {
-        number = value as long? ?? value as int? ?? 0;
+        number = value switch
+        {
+            long bigint => bigint,
+            int integer => integer,
+            _ => 0,
+        };
         ticks = 0;
-        return value is int or long && type.Kind is DataKind.Date or DataKind.Time or DataKind.Timestamp ? type.Kind : null;
+        var isTemporal = type.Kind is DataKind.Date or DataKind.Time or DataKind.Timestamp;
+        return isTemporal && value is int or long ? type.Kind : null;
     }
 
     public override bool IsDecimal(object value) => value is decimal or WideDecimal;
@@ -89,14 +106,35 @@ internal sealed class SqlForm() : ValueForm(new TypeRules("SQL", MaxDepth: 100))
         DataKind.Timestamp => SqlType.Timestamp,
         DataKind.List => new ArrayType(TypeOf(type.Item!, structs)),
         DataKind.Map => new MapType(TypeOf(type.Key!, structs), TypeOf(type.Item!, structs)),
-        _ => structs.TryGetValue(type.Fields, out var known)
-            ? known
-            : structs[type.Fields] = new StructType([.. type.Fields.Select(field => (field.Name, TypeOf(field.Type, structs)))]),
+        _ => GetOrCreateStruct(type, structs),
     };
 
+    private static StructType GetOrCreateStruct(DataType type, Dictionary<IReadOnlyList<DataField>, StructType> structs)
+    {
+        if (structs.TryGetValue(type.Fields, out var structType))
+        {
+            return structType;
+        }
+
+        var fields = new List<(string Name, SqlType Type)>();
+        foreach (var field in type.Fields)
+        {
+            fields.Add((field.Name, TypeOf(field.Type, structs)));
+        }
+
+        structType = new StructType([.. fields]);
+        structs[type.Fields] = structType;
+        return structType;
+    }
+
     /// <exception cref="FormatException">The number has more digits than a DECIMAL holds here.</exception>
-    private static object DecimalOf(ReadOnlySpan<byte> bytes, int scale) =>
-        bytes.Length < MaxBytes && scale is >= -Decimals.MaxDigits and <= Decimals.MaxDigits
-            ? Decimals.Of(new BigInteger(bytes, isBigEndian: true), scale)
-            : throw new FormatException($"A decimal of {bytes.Length} bytes with {scale} decimals has too many digits.");
+    private static object DecimalOf(ReadOnlySpan<byte> bytes, int scale)
+    {
+        if (bytes.Length >= MaxBytes || scale is < -Decimals.MaxDigits or > Decimals.MaxDigits)
+        {
+            throw new FormatException($"A decimal of {bytes.Length} bytes with {scale} decimals has too many digits.");
+        }
+
+        return Decimals.Of(new BigInteger(bytes, isBigEndian: true), scale);
+    }
 }

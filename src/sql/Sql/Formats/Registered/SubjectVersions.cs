@@ -8,9 +8,9 @@ namespace Milena.Sql.Formats;
 /// The choice depends on the columns and the subject, and not on how the statement was written. So it also holds for saved plans, and for
 /// ksqlDB's statements, which list inferred columns.
 /// </remarks>
-/// <param name="own">The schema that SQL derives from the columns.</param>
+/// <param name="derivedSchema">The schema that SQL derives from the columns.</param>
 /// <param name="columns">The type of a row, or of the only column if that is not wrapped.</param>
-internal sealed class SubjectVersions(SchemaLocation place, ParsedSchema own, SqlType columns)
+internal sealed class SubjectVersions(SchemaLocation location, ParsedSchema derivedSchema, SqlType columns)
 {
     /// <summary>Each version costs a request.</summary>
     private const int MaxOlderVersions = 100;
@@ -19,7 +19,7 @@ internal sealed class SubjectVersions(SchemaLocation place, ParsedSchema own, Sq
     /// <exception cref="SqlException">Any schema for these columns would bypass the rules of the subject.</exception>
     public RegisteredSchema? FindForWriting()
     {
-        if (place.FindVersion() is not { } newest)
+        if (location.FindVersion() is not { } newest)
         {
             return null;
         }
@@ -35,15 +35,20 @@ internal sealed class SubjectVersions(SchemaLocation place, ParsedSchema own, Sq
             throw Bypasses(newest);
         }
 
-        // The schema id is part of a key's bytes, which decide its partition and its row. So keys stay with their first schema.
-        var isNewest = Yields(newest);
-        if (newest.Schema.CanonicalText == own.CanonicalText || ((place.IsKey || !isNewest) && place.Has(own)))
+        var newestMatches = Yields(newest);
+        if (newest.Schema.CanonicalText == derivedSchema.CanonicalText)
         {
             return null;
         }
 
-        var first = place.Settings.Version is { } version && version != newest.Version ? place.FindVersion(version) : null;
-        var found = first is not null && Yields(first) ? first : isNewest ? newest : OlderThan(newest).FirstOrDefault(Yields);
+        // The schema id is part of a key's bytes, which decide its partition and its row. So keys stay with their first schema.
+        var prefersDerivedSchema = location.IsKey || !newestMatches;
+        if (prefersDerivedSchema && location.Has(derivedSchema))
+        {
+            return null;
+        }
+
+        var found = FindMatchingVersion(newest, newestMatches);
         if (found is not null && hasRules)
         {
             throw Bypasses(newest);
@@ -52,30 +57,56 @@ internal sealed class SubjectVersions(SchemaLocation place, ParsedSchema own, Sq
         return found;
     }
 
+    /// <summary>Prefers the version that the source was created with, and then the newest one that matches.</summary>
+    private RegisteredSchema? FindMatchingVersion(RegisteredSchema newest, bool newestMatches)
+    {
+        if (location.Settings.Version is { } version && version != newest.Version)
+        {
+            var original = location.FindVersion(version);
+            if (original is not null && Yields(original))
+            {
+                return original;
+            }
+        }
+
+        return newestMatches ? newest : OlderThan(newest).FirstOrDefault(Yields);
+    }
+
     /// <summary>Whether a schema has a field of the same type for each column.</summary>
     private static bool Holds(SqlType schema, SqlType column) => (schema, column) switch
     {
-        (StructType fields, StructType row) => fields.Fields
-            .Select(field => (field.Type, Index: Conversion.ColumnOf(row, fields, field.Name)))
-            .Where(field => field.Index >= 0).ToList() is var matched
-            && matched.Select(field => field.Index).Order().SequenceEqual(Enumerable.Range(0, row.Fields.Count))
-            && matched.TrueForAll(field => Holds(field.Type, row.Fields[field.Index].Type)),
+        (StructType fields, StructType row) => CanHoldFields(fields, row),
         (ArrayType list, ArrayType array) => Holds(list.Item, array.Item),
         (MapType entries, MapType map) => ColumnInference.ColumnTypeOf(entries, keepsNames: true) is not null && Holds(entries.Value, map.Value),
         _ => ColumnInference.ColumnTypeOf(schema, keepsNames: true) == column,
     };
 
-    private IEnumerable<RegisteredSchema> OlderThan(RegisteredSchema newest) =>
-        Enumerable.Range(1, Math.Clamp((newest.Version ?? 1) - 1, 0, MaxOlderVersions))
-            .Select(back => place.FindVersion(newest.Version - back))
+    private static bool CanHoldFields(StructType schema, StructType row)
+    {
+        var matched = schema.Fields
+            .Select(field => (field.Type, Index: Conversion.ColumnOf(row, schema, field.Name)))
+            .Where(field => field.Index >= 0)
+            .ToList();
+        var columnIndexes = matched.Select(field => field.Index).Order();
+        var matchesEachColumnOnce = columnIndexes.SequenceEqual(Enumerable.Range(0, row.Fields.Count));
+        return matchesEachColumnOnce && matched.TrueForAll(field => Holds(field.Type, row.Fields[field.Index].Type));
+    }
+
+    private IEnumerable<RegisteredSchema> OlderThan(RegisteredSchema newest)
+    {
+        var newestVersion = newest.Version ?? 1;
+        var count = Math.Clamp(newestVersion - 1, 0, MaxOlderVersions);
+        return Enumerable.Range(1, count)
+            .Select(distance => location.FindVersion(newestVersion - distance))
             .OfType<RegisteredSchema>();
+    }
 
     /// <summary>Whether a statement without columns would take exactly these columns from a version.</summary>
     private bool Yields(RegisteredSchema version) =>
         IsAllowed(version.Schema) && TypeOf(version.Schema) is { } type && ColumnInference.ColumnTypeOf(type, keepsNames: false) == columns;
 
     /// <summary>Whether the statement's properties do not ask for another schema.</summary>
-    private bool IsAllowed(ParsedSchema schema) => place.Settings switch
+    private bool IsAllowed(ParsedSchema schema) => location.Settings switch
     {
         { Nulls: not null } => false,
         { Name: { } name } when schema is ProtobufSchema file => file.MessageNames.Contains(name),
@@ -86,9 +117,14 @@ internal sealed class SubjectVersions(SchemaLocation place, ParsedSchema own, Sq
     /// <returns>Null for a schema of another format, or one that SQL has no types for.</returns>
     private SqlType? TypeOf(ParsedSchema schema)
     {
+        if (schema.Format != derivedSchema.Format)
+        {
+            return null;
+        }
+
         try
         {
-            return schema.Format == own.Format ? SchemaCodec.Create(schema, SchemaBasedFormat.MessageOf(schema, place.Settings.Name)).Type : null;
+            return SchemaCodec.Create(schema, SchemaBasedFormat.MessageOf(schema, location.Settings.Name)).Type;
         }
         catch (FormatException)
         {
@@ -97,6 +133,6 @@ internal sealed class SubjectVersions(SchemaLocation place, ParsedSchema own, Sq
     }
 
     private SqlException Bypasses(RegisteredSchema newest) => new(
-        $"Version {newest.Version} of the subject {place.Subject} has rules, and lacks a field for some column. Another schema would bypass the "
+        $"Version {newest.Version} of the subject {location.Subject} has rules, and lacks a field for some column. Another schema would bypass the "
             + "rules. Create the stream or table again without columns, so that it takes them from that version.");
 }

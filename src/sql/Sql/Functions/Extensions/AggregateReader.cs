@@ -10,47 +10,60 @@ internal static class AggregateReader
     /// <exception cref="NotSupportedException">The class is not an aggregate function, or uses types that SQL does not have.</exception>
     public static (Signature Signature, Func<AggregateCall, Aggregate> Make) Read(Type type)
     {
-        var kinds = KindOf(type, typeof(AggregateFunction<,,>)) ?? throw new NotSupportedException("it has to derive from AggregateFunction");
+        var typeArguments = KindOf(type, typeof(AggregateFunction<,,>)) ?? throw new NotSupportedException("it has to derive from AggregateFunction");
         if (type.IsAbstract || type.ContainsGenericParameters || type.GetConstructors() is not [var constructor])
         {
             throw new NotSupportedException("it has to be a class with one public constructor, and without type parameters");
         }
 
-        var isTuple = kinds[0].IsAssignableTo(typeof(ITuple));
-        var columns = isTuple ? kinds[0].GenericTypeArguments : [kinds[0]];
-        var literals = constructor.GetParameters();
-        var state = NetTypes.Of(kinds[1]);
-        var result = NetTypes.Of(kinds[2]);
+        var valueType = typeArguments[0];
+        var isTuple = valueType.IsAssignableTo(typeof(ITuple));
+        var columns = isTuple ? valueType.GenericTypeArguments : [valueType];
+        var literalParameters = constructor.GetParameters();
+        var stateType = NetTypes.Of(typeArguments[1]);
+        var resultType = NetTypes.Of(typeArguments[2]);
         List<SqlType> types = [.. columns.Select(column => NetTypes.Of(column))];
-        if (FunctionReader.HasAnyDecimal(state) || (FunctionReader.HasAnyDecimal(result) && !types.Exists(FunctionReader.HasAnyDecimal)))
+        var hasUnboundResult = FunctionReader.HasAnyDecimal(resultType) && !types.Exists(FunctionReader.HasAnyDecimal);
+        if (FunctionReader.HasAnyDecimal(stateType) || hasUnboundResult)
         {
             throw new NotSupportedException(
                 "its state or result is a decimal without digits. Put it into a record: record Sum([SqlDecimal(20, 2)] decimal Value)");
         }
 
+        var columnNames = columns.Select((_, index) => columns.Length == 1 ? "value" : $"value{index + 1}");
         var signature = new Signature(
-            [.. columns.Select((_, index) => columns.Length == 1 ? "value" : $"value{index + 1}"), .. literals.Select(literal => literal.Name!)],
-            [.. types, .. literals.Select(literal => NetTypes.Of(literal.ParameterType))],
-            result,
+            [.. columnNames, .. literalParameters.Select(literal => literal.Name!)],
+            [.. types, .. literalParameters.Select(literal => NetTypes.Of(literal.ParameterType))],
+            resultType,
             IsVariadic: false);
-        var make = typeof(AggregateReader)
+        var createAggregate = typeof(AggregateReader)
             .GetMethod(nameof(Make), BindingFlags.NonPublic | BindingFlags.Static)!
-            .MakeGenericMethod(kinds)
+            .MakeGenericMethod(typeArguments)
             .CreateDelegate<Func<object, string, Columns, SqlType, SqlType, Aggregate>>();
-        return (signature, Call);
+        return (signature, BindCall);
 
-        Aggregate Call(AggregateCall call)
+        Aggregate BindCall(AggregateCall call)
         {
-            var values = literals.Select((literal, index) => LiteralOf(call, columns.Length + index, literal)).ToArray();
+            var values = literalParameters.Select((literal, index) => LiteralOf(call, columns.Length + index, literal)).ToArray();
             var function = Try(call.Name, () => constructor.Invoke(BindingFlags.DoNotWrapExceptions, null, values, null))!;
             // A decimal result gets the precision and scale of the column.
             signature.Match(call.Types, out var bound);
-            return make(function, call.Name, new Columns(columns, isTuple, call.Types), state, Signature.Bind(result, bound));
+            return createAggregate(function, call.Name, new Columns(columns, isTuple, call.Types), stateType, Signature.Bind(resultType, bound));
         }
     }
 
-    private static Type[]? KindOf(Type? type, Type kind) =>
-        type is null ? null : type.IsGenericType && type.GetGenericTypeDefinition() == kind ? type.GenericTypeArguments : KindOf(type.BaseType, kind);
+    private static Type[]? KindOf(Type type, Type genericBase)
+    {
+        for (var current = type; current is not null; current = current.BaseType)
+        {
+            if (current.IsGenericType && current.GetGenericTypeDefinition() == genericBase)
+            {
+                return current.GenericTypeArguments;
+            }
+        }
+
+        return null;
+    }
 
     /// <exception cref="SqlException">The argument is an expression.</exception>
     private static object? LiteralOf(AggregateCall call, int index, ParameterInfo parameter)
@@ -58,25 +71,37 @@ internal static class AggregateReader
         var value = call.Literals[index]
             ?? throw new SqlException(
                 $"Argument {index + 1} of {call.Name}, `{parameter.Name}`, has to stand in the statement as a value, and be no expression.");
-        return NetTypes.Reader(parameter.ParameterType)(Casts.Find(call.Types[index], NetTypes.Of(parameter.ParameterType))!(value));
+        var read = NetTypes.Reader(parameter.ParameterType);
+        var cast = Casts.Find(call.Types[index], NetTypes.Of(parameter.ParameterType))!;
+        return read(cast(value));
     }
 
     private static Aggregate Make<TValue, TState, TResult>(object instance, string name, Columns columns, SqlType stateType, SqlType resultType)
     {
         var function = (AggregateFunction<TValue, TState, TResult>)instance;
         var readState = NetTypes.Reader(typeof(TState));
-        TState StateOf(object? state) => (TState)readState(state)!;
-        Func<object?, object?[], object?> Change(Func<TState, TValue, TState> change) =>
-            (state, row) =>
-                columns.HasAll(row) ? Try(name, () => NetTypes.ToSql(change(StateOf(state), (TValue)columns.Read(row)!), stateType)) : state;
+        var tableFunction = function as TableAggregateFunction<TValue, TState, TResult>;
         return new Aggregate(
             stateType,
             resultType,
-            Try(name, () => NetTypes.ToSql(function.Begin(), stateType)),
-            Change(function.Add),
-            function is TableAggregateFunction<TValue, TState, TResult> ofTables ? Change(ofTables.Remove) : null,
-            state => Try(name, () => NetTypes.ToSql(function.Finish(StateOf(state)), resultType)),
-            (left, right) => Try(name, () => NetTypes.ToSql(function.Merge(StateOf(left), StateOf(right)), stateType)));
+            Initial: Try(name, () => NetTypes.ToSql(function.Begin(), stateType)),
+            Add: WrapUpdate(function.Add),
+            Remove: tableFunction is null ? null : WrapUpdate(tableFunction.Remove),
+            Finish: state => Try(name, () => NetTypes.ToSql(function.Finish(ToState(state)), resultType)),
+            Merge: (left, right) =>
+                Try(name, () => NetTypes.ToSql(function.Merge(ToState(left), ToState(right)), stateType)));
+
+        TState ToState(object? state) => (TState)readState(state)!;
+
+        Func<object?, object?[], object?> WrapUpdate(Func<TState, TValue, TState> update) => (state, row) =>
+        {
+            if (!columns.HasAll(row))
+            {
+                return state;
+            }
+
+            return Try(name, () => NetTypes.ToSql(update(ToState(state), (TValue)columns.Read(row)!), stateType));
+        };
     }
 
     /// <summary>
@@ -96,16 +121,11 @@ internal static class AggregateReader
     }
 
     /// <summary>Converts the argument columns to the function's input value. Several columns become a tuple.</summary>
-    /// <param name="given">Their types in the query.</param>
-    private sealed class Columns(Type[] types, bool isTuple, IReadOnlyList<SqlType> given)
+    /// <param name="queryTypes">Their types in the query.</param>
+    private sealed class Columns(Type[] types, bool isTuple, IReadOnlyList<SqlType> queryTypes)
     {
-        private readonly Func<object?, object?>[] _readers = [.. types.Select((type, index) =>
-        {
-            var wanted = NetTypes.Of(type);
-            var read = NetTypes.Reader(type);
-            var cast = FunctionReader.HasAnyDecimal(wanted) ? null : Casts.Find(given[index], wanted);
-            return cast is null ? read : value => read(value is null ? null : cast(value));
-        })];
+        private readonly Func<object?, object?>[] _readers =
+            [.. types.Select((type, index) => CreateReader(type, queryTypes[index]))];
         private readonly Type? _tuple = isTuple ? Type.GetType($"System.ValueTuple`{types.Length}")!.MakeGenericType(types) : null;
 
         public bool HasAll(object?[] row) => !types.Where((type, index) => row[index] is null && Nullable.GetUnderlyingType(type) is null).Any();
@@ -114,6 +134,18 @@ internal static class AggregateReader
         {
             var values = _readers.Select((read, index) => read(row[index])).ToArray();
             return _tuple is null ? values[0] : Activator.CreateInstance(_tuple, values);
+        }
+
+        private static Func<object?, object?> CreateReader(Type type, SqlType queryType)
+        {
+            var parameterType = NetTypes.Of(type);
+            var read = NetTypes.Reader(type);
+            if (FunctionReader.HasAnyDecimal(parameterType) || Casts.Find(queryType, parameterType) is not { } cast)
+            {
+                return read;
+            }
+
+            return value => read(value is null ? null : cast(value));
         }
     }
 }

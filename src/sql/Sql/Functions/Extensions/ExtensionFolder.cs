@@ -12,8 +12,8 @@ internal static class ExtensionFolder
     public static string Default => Path.Combine(AppContext.BaseDirectory, "ext");
 
     /// <summary>Adds the functions in a folder to a catalog. Unusable functions are skipped, and never end the program.</summary>
-    /// <param name="tell">Receives a message for each assembly and each problem. The flag is true for a problem.</param>
-    public static FunctionCatalog Add(FunctionCatalog catalog, string folder, Action<string, bool> tell)
+    /// <param name="report">Receives a message for each assembly and each problem. The flag is true for a problem.</param>
+    public static FunctionCatalog Add(FunctionCatalog catalog, string folder, Action<string, bool> report)
     {
         if (folder == Default && !Directory.Exists(folder))
         {
@@ -22,13 +22,13 @@ internal static class ExtensionFolder
 
         try
         {
-            List<string> files = [.. new[] { folder }.Concat(Directory.EnumerateDirectories(folder).Order(StringComparer.Ordinal))
-                .SelectMany(FilesOf)];
-            return files.Aggregate(catalog, (known, file) => AddAssembly(known, file, tell));
+            var folders = Directory.EnumerateDirectories(folder).Order(StringComparer.Ordinal).Prepend(folder);
+            var files = folders.SelectMany(FilesOf).ToList();
+            return files.Aggregate(catalog, (known, file) => AddAssembly(known, file, report));
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            tell($"The folder {folder} with functions for SQL cannot be read: {e.Message}", true);
+            report($"The folder {folder} with functions for SQL cannot be read: {e.Message}", true);
             return catalog;
         }
     }
@@ -36,16 +36,12 @@ internal static class ExtensionFolder
     private static IEnumerable<string> FilesOf(string folder) =>
         Directory.EnumerateFiles(folder, "*.dll").Order(StringComparer.Ordinal).Where(HasFunctions);
 
-    private static FunctionCatalog AddAssembly(FunctionCatalog catalog, string file, Action<string, bool> tell)
+    private static FunctionCatalog AddAssembly(FunctionCatalog catalog, string file, Action<string, bool> report)
     {
         try
         {
             var assembly = new ExtensionContext(Path.GetFullPath(file)).LoadFromAssemblyPath(Path.GetFullPath(file));
-            var origin = new FunctionOrigin(
-                assembly.GetCustomAttribute<AssemblyCompanyAttribute>()?.Company ?? "",
-                assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()?.InformationalVersion.Split('+')[0]
-                    ?? assembly.GetName().Version?.ToString(3) ?? "",
-                file);
+            var origin = ReadOrigin(assembly, file);
             var functions = new Dictionary<string, FunctionCatalog.Definition>();
             var aggregates = new Dictionary<string, AggregateDefinition>();
             foreach (var (member, attribute) in MembersOf(assembly))
@@ -53,16 +49,15 @@ internal static class ExtensionFolder
                 var name = attribute.Name.ToUpperInvariant();
                 try
                 {
-                    if (catalog.Has(name) || (member is Type ? functions.ContainsKey(name) : aggregates.ContainsKey(name)))
+                    var isNameOfOtherKind = member is Type ? functions.ContainsKey(name) : aggregates.ContainsKey(name);
+                    if (catalog.Has(name) || isNameOfOtherKind)
                     {
                         throw new NotSupportedException("there is another function of its name");
                     }
 
                     if (member is Type type)
                     {
-                        List<(Signature, Func<AggregateCall, Aggregate>)> form = [AggregateReader.Read(type)];
-                        aggregates[name] = aggregates.TryGetValue(name, out var existing) ? existing with { Forms = [.. existing.Forms, .. form] }
-                            : new AggregateDefinition(name, attribute.Description, form) { Category = attribute.Category, Origin = origin };
+                        AddAggregateOverload(aggregates, name, type, attribute, origin);
                     }
                     else
                     {
@@ -71,18 +66,16 @@ internal static class ExtensionFolder
                 }
                 catch (Exception e) when (e is NotSupportedException or TypeLoadException or IOException)
                 {
-                    tell(
-                        $"{member.DeclaringType?.FullName}{(member is Type ? "" : ".")}{member.Name} of {file} cannot be the function "
-                            + $"{name}: {e.Message}",
-                        true);
+                    var separator = member is Type ? "" : ".";
+                    var memberName = $"{member.DeclaringType?.FullName}{separator}{member.Name}";
+                    report($"{memberName} of {file} cannot be the function {name}: {e.Message}", true);
                 }
             }
 
             if (functions.Count + aggregates.Count > 0)
             {
-                tell(
-                    $"Functions for SQL from {file}: {string.Join(", ", functions.Keys.Concat(aggregates.Keys).Order(StringComparer.Ordinal))}",
-                    false);
+                var names = functions.Keys.Concat(aggregates.Keys).Order(StringComparer.Ordinal);
+                report($"Functions for SQL from {file}: {string.Join(", ", names)}", false);
             }
 
             return catalog.With(functions.Values, aggregates.Values);
@@ -90,9 +83,39 @@ internal static class ExtensionFolder
         catch (Exception e)
             when (e is IOException or BadImageFormatException or TypeLoadException or ReflectionTypeLoadException or CustomAttributeFormatException)
         {
-            tell($"The functions of {file} cannot be loaded: {e.Message}", true);
+            report($"The functions of {file} cannot be loaded: {e.Message}", true);
             return catalog;
         }
+    }
+
+    private static FunctionOrigin ReadOrigin(Assembly assembly, string file)
+    {
+        var author = assembly.GetCustomAttribute<AssemblyCompanyAttribute>()?.Company;
+        var informational = assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>();
+        // Build metadata follows the plus sign.
+        var version = informational?.InformationalVersion.Split('+')[0] ?? assembly.GetName().Version?.ToString(3);
+        return new FunctionOrigin(author ?? "", version ?? "", file);
+    }
+
+    private static void AddAggregateOverload(
+        Dictionary<string, AggregateDefinition> aggregates,
+        string name,
+        Type type,
+        SqlFunctionAttribute attribute,
+        FunctionOrigin origin)
+    {
+        var overload = AggregateReader.Read(type);
+        if (aggregates.TryGetValue(name, out var existing))
+        {
+            aggregates[name] = existing with { Forms = [.. existing.Forms, overload] };
+            return;
+        }
+
+        aggregates[name] = new AggregateDefinition(name, attribute.Description, [overload])
+        {
+            Category = attribute.Category,
+            Origin = origin,
+        };
     }
 
     private static void AddForm(

@@ -18,18 +18,14 @@ internal static class FunctionReader
 
         var parameters = method.GetParameters();
         var isVariadic = parameters is [.., var last] && last.IsDefined(typeof(ParamArrayAttribute));
-        var nulls = new NullabilityInfoContext();
-        List<Argument> arguments = [.. parameters.Select((parameter, index) =>
+        var nullabilityContext = new NullabilityInfoContext();
+        var arguments = new List<Argument>();
+        for (var i = 0; i < parameters.Length; i++)
         {
-            var type = parameter.ParameterType;
-            var info = nulls.Create(parameter);
-            (type, info) = isVariadic && index == parameters.Length - 1 ? (type.GetElementType()!, info.ElementType!) : (type, info);
-            return new Argument(
-                NetTypes.Of(type, parameter.GetCustomAttribute<SqlDecimalAttribute>()),
-                info.WriteState == NullabilityState.Nullable,
-                NetTypes.Reader(type),
-                type);
-        })];
+            var isParamsArray = isVariadic && i == parameters.Length - 1;
+            arguments.Add(DescribeArgument(parameters[i], nullabilityContext.Create(parameters[i]), isParamsArray));
+        }
+
         var result = NetTypes.Of(method.ReturnType, method.ReturnParameter.GetCustomAttribute<SqlDecimalAttribute>());
         if (HasAnyDecimal(result) && !arguments.Exists(argument => HasAnyDecimal(argument.Type)))
         {
@@ -56,6 +52,22 @@ internal static class FunctionReader
         _ => false,
     };
 
+    private static Argument DescribeArgument(ParameterInfo parameter, NullabilityInfo nullability, bool isParamsArray)
+    {
+        var type = parameter.ParameterType;
+        if (isParamsArray)
+        {
+            type = type.GetElementType()!;
+            nullability = nullability.ElementType!;
+        }
+
+        return new Argument(
+            NetTypes.Of(type, parameter.GetCustomAttribute<SqlDecimalAttribute>()),
+            AcceptsNull: nullability.WriteState == NullabilityState.Nullable,
+            NetTypes.Reader(type),
+            type);
+    }
+
     private static Func<object?[], SqlType, object?> CallOf(Func<object?[], object?> method, List<Argument> arguments, bool isVariadic) =>
         (values, result) =>
         {
@@ -67,13 +79,18 @@ internal static class FunctionReader
 
             try
             {
-                var read = new object?[values.Length];
+                var netValues = new object?[values.Length];
                 for (var i = 0; i < values.Length; i++)
                 {
-                    read[i] = ArgumentAt(i).Read(values[i]);
+                    netValues[i] = ArgumentAt(i).Read(values[i]);
                 }
 
-                return NetTypes.ToSql(method(isVariadic ? WithArray(read, arguments) : read), result);
+                if (isVariadic)
+                {
+                    netValues = WithArray(netValues, arguments);
+                }
+
+                return NetTypes.ToSql(method(netValues), result);
             }
             catch (Exception e) when (!FailureClassifier.IsTransient(e))
             {
@@ -85,21 +102,19 @@ internal static class FunctionReader
     /// <summary>Collects the arguments for a <c>params</c> parameter into an array.</summary>
     private static object?[] WithArray(object?[] values, List<Argument> arguments)
     {
-        var before = arguments.Count - 1;
-        var last = Array.CreateInstance(arguments[^1].NetType, values.Length - before);
-        Array.Copy(values, before, last, 0, last.Length);
-        return [.. values[..before], last];
+        var fixedCount = arguments.Count - 1;
+        var paramsArray = Array.CreateInstance(arguments[^1].NetType, values.Length - fixedCount);
+        Array.Copy(values, fixedCount, paramsArray, 0, paramsArray.Length);
+        return [.. values[..fixedCount], paramsArray];
     }
 
     /// <summary>Compiles a delegate, to avoid the cost of reflection for each row.</summary>
     private static Func<object?[], object?> Compile(MethodInfo method)
     {
         var arguments = Expression.Parameter(typeof(object?[]));
-        var call = Expression.Call(
-            method,
-            method.GetParameters()
-                .Select((parameter, index) =>
-                    Expression.Convert(Expression.ArrayIndex(arguments, Expression.Constant(index)), parameter.ParameterType)));
+        var typedArguments = method.GetParameters().Select((parameter, index) =>
+            Expression.Convert(Expression.ArrayIndex(arguments, Expression.Constant(index)), parameter.ParameterType));
+        var call = Expression.Call(method, typedArguments);
         return Expression.Lambda<Func<object?[], object?>>(Expression.Convert(call, typeof(object)), arguments)
             .Compile(preferInterpretation: !RuntimeFeature.IsDynamicCodeCompiled);
     }

@@ -39,16 +39,36 @@ internal static class NetTypes
         }
 
         type = Nullable.GetUnderlyingType(type) ?? type;
-        return Simple.GetValueOrDefault(type)
-            ?? (type == typeof(decimal) ? digits is null ? new AnyType("DECIMAL") : new DecimalType(digits.Precision, digits.Scale)
-            : ItemOf(type) is { } item ? new ArrayType(Of(item, digits, depth + 1))
-            : IsOneOf(type, Maps)
-                ? new MapType(Of(type.GenericTypeArguments[0], digits, depth + 1), Of(type.GenericTypeArguments[1], digits, depth + 1))
-            : new StructType(
-                [.. FieldsOf(type).Parameters.Select(field =>
-                    (
-                        field.Name!.ToUpperInvariant(),
-                        Of(field.ParameterType, field.GetCustomAttribute<SqlDecimalAttribute>() ?? digits, depth + 1)))]));
+        if (Simple.TryGetValue(type, out var scalarType))
+        {
+            return scalarType;
+        }
+
+        if (type == typeof(decimal))
+        {
+            return digits is null ? new AnyType("DECIMAL") : new DecimalType(digits.Precision, digits.Scale);
+        }
+
+        if (ItemOf(type) is { } itemType)
+        {
+            return new ArrayType(Of(itemType, digits, depth + 1));
+        }
+
+        if (IsOneOf(type, Maps))
+        {
+            var keyType = Of(type.GenericTypeArguments[0], digits, depth + 1);
+            var valueType = Of(type.GenericTypeArguments[1], digits, depth + 1);
+            return new MapType(keyType, valueType);
+        }
+
+        var fields = new List<(string Name, SqlType Type)>();
+        foreach (var field in FieldsOf(type).Parameters)
+        {
+            var fieldDigits = field.GetCustomAttribute<SqlDecimalAttribute>() ?? digits;
+            fields.Add((field.Name!.ToUpperInvariant(), Of(field.ParameterType, fieldDigits, depth + 1)));
+        }
+
+        return new StructType([.. fields]);
     }
 
     /// <summary>Returns a function that converts an SQL value to the given .NET type.</summary>
@@ -60,11 +80,14 @@ internal static class NetTypes
             return OrNull(value => DateOnly.FromDateTime(Values.DateOf((int)value)));
         }
 
-        if (type == typeof(TimeOnly) || type == typeof(DateTimeOffset))
+        if (type == typeof(TimeOnly))
         {
-            return type == typeof(TimeOnly)
-                ? OrNull(value => new TimeOnly((int)value * TimeSpan.TicksPerMillisecond))
-                : OrNull(value => DateTimeOffset.FromUnixTimeMilliseconds((long)value));
+            return OrNull(value => new TimeOnly((int)value * TimeSpan.TicksPerMillisecond));
+        }
+
+        if (type == typeof(DateTimeOffset))
+        {
+            return OrNull(value => DateTimeOffset.FromUnixTimeMilliseconds((long)value));
         }
 
         if (type == typeof(decimal))
@@ -79,44 +102,10 @@ internal static class NetTypes
 
         if (ItemOf(type) is { } itemType)
         {
-            var item = Reader(itemType);
-            return OrNull(value =>
-            {
-                var items = (IList)value;
-                var array = Array.CreateInstance(itemType, items.Count);
-                for (var i = 0; i < items.Count; i++)
-                {
-                    array.SetValue(item(items[i]) ?? NoNull(itemType), i);
-                }
-
-                return type.IsGenericType && type.GetGenericTypeDefinition() == typeof(List<>) ? Activator.CreateInstance(type, array)! : array;
-            });
+            return CreateListReader(type, itemType);
         }
 
-        if (IsOneOf(type, Maps))
-        {
-            var keyType = type.GenericTypeArguments[0];
-            var valueType = type.GenericTypeArguments[1];
-            var key = Reader(keyType);
-            var item = Reader(valueType);
-            var kind = typeof(Dictionary<,>).MakeGenericType(keyType, valueType);
-            return OrNull(value =>
-            {
-                var map = (IDictionary)Activator.CreateInstance(kind)!;
-                foreach (var (name, one) in (IDictionary<object, object?>)value)
-                {
-                    map[key(name)!] = item(one) ?? NoNull(valueType);
-                }
-
-                return map;
-            });
-        }
-
-        var fields = FieldsOf(type);
-        var readers = Array.ConvertAll(fields.Parameters, field => Reader(field.ParameterType));
-        return OrNull(value =>
-            fields.Constructor.Invoke(
-                [.. ((object?[])value).Select((item, index) => readers[index](item) ?? NoNull(fields.Parameters[index].ParameterType))]));
+        return IsOneOf(type, Maps) ? CreateMapReader(type) : CreateStructReader(type);
     }
 
     /// <summary>Converts a .NET value to the given SQL type.</summary>
@@ -129,12 +118,68 @@ internal static class NetTypes
         DateTimeOffset time => time.ToUnixTimeMilliseconds(),
         decimal number when type is DecimalType digits => Decimals.Fit(number, digits),
         _ when type is ArrayType array => ((IEnumerable)value).Cast<object?>().Select(item => ToSql(item, array.Item)).ToList(),
-        _ when type is MapType map =>
-            ((IDictionary)value).Keys.Cast<object>().ToDictionary(key => ToSql(key, map.Key)!, key => ToSql(((IDictionary)value)[key], map.Value)),
+        _ when type is MapType map => ToSqlMap((IDictionary)value, map),
         _ when type is StructType fields =>
             FieldsOf(value.GetType()).Read(value).Select((field, index) => ToSql(field, fields.Fields[index].Type)).ToArray(),
         _ => value,
     };
+
+    private static Dictionary<object, object?> ToSqlMap(IDictionary map, MapType type) =>
+        map.Keys.Cast<object>().ToDictionary(key => ToSql(key, type.Key)!, key => ToSql(map[key], type.Value));
+
+    private static Func<object?, object?> CreateListReader(Type type, Type itemType)
+    {
+        var readItem = Reader(itemType);
+        // An array implements all other supported list types.
+        var needsList = type.IsGenericType && type.GetGenericTypeDefinition() == typeof(List<>);
+        return OrNull(value =>
+        {
+            var items = (IList)value;
+            var array = Array.CreateInstance(itemType, items.Count);
+            for (var i = 0; i < items.Count; i++)
+            {
+                array.SetValue(readItem(items[i]) ?? NoNull(itemType), i);
+            }
+
+            return needsList ? Activator.CreateInstance(type, array)! : array;
+        });
+    }
+
+    private static Func<object?, object?> CreateMapReader(Type type)
+    {
+        var keyType = type.GenericTypeArguments[0];
+        var valueType = type.GenericTypeArguments[1];
+        var readKey = Reader(keyType);
+        var readValue = Reader(valueType);
+        var dictionaryType = typeof(Dictionary<,>).MakeGenericType(keyType, valueType);
+        return OrNull(entries =>
+        {
+            var map = (IDictionary)Activator.CreateInstance(dictionaryType)!;
+            foreach (var (key, value) in (IDictionary<object, object?>)entries)
+            {
+                map[readKey(key)!] = readValue(value) ?? NoNull(valueType);
+            }
+
+            return map;
+        });
+    }
+
+    private static Func<object?, object?> CreateStructReader(Type type)
+    {
+        var fields = FieldsOf(type);
+        var readers = Array.ConvertAll(fields.Parameters, field => Reader(field.ParameterType));
+        return OrNull(value =>
+        {
+            var fieldValues = (object?[])value;
+            var arguments = new object?[fieldValues.Length];
+            for (var i = 0; i < arguments.Length; i++)
+            {
+                arguments[i] = readers[i](fieldValues[i]) ?? NoNull(fields.Parameters[i].ParameterType);
+            }
+
+            return fields.Constructor.Invoke(arguments);
+        });
+    }
 
     private static Func<object?, object?> OrNull(Func<object, object> read) => value => value is null ? null : read(value);
 
@@ -149,10 +194,17 @@ internal static class NetTypes
         return null;
     }
 
-    private static Type? ItemOf(Type type) =>
-        type is { IsArray: true } ? type.GetElementType() : IsOneOf(type, Lists) ? type.GenericTypeArguments[0] : null;
+    private static Type? ItemOf(Type type)
+    {
+        if (type.IsArray)
+        {
+            return type.GetElementType();
+        }
 
-    private static bool IsOneOf(Type type, Type[] kinds) => type.IsGenericType && kinds.Contains(type.GetGenericTypeDefinition());
+        return IsOneOf(type, Lists) ? type.GenericTypeArguments[0] : null;
+    }
+
+    private static bool IsOneOf(Type type, Type[] definitions) => type.IsGenericType && definitions.Contains(type.GetGenericTypeDefinition());
 
     private static Fields FieldsOf(Type type) => Structs.GetOrAdd(type, Fields.Of);
 
@@ -162,7 +214,8 @@ internal static class NetTypes
         public static Fields Of(Type type)
         {
             var constructor = type.GetConstructors().MaxBy(info => info.GetParameters().Length);
-            var parameters = type.IsPrimitive || type.IsAbstract ? [] : constructor?.GetParameters() ?? [];
+            var isConstructible = !type.IsPrimitive && !type.IsAbstract && constructor is not null;
+            var parameters = isConstructible ? constructor!.GetParameters() : [];
             var getters = parameters.Select(parameter => Getter(type, parameter.Name!)).OfType<Func<object, object?>>().ToArray();
             if (parameters.Length <= 0 || getters.Length != parameters.Length)
             {
@@ -176,8 +229,13 @@ internal static class NetTypes
 
         private static Func<object, object?>? Getter(Type type, string name)
         {
-            const BindingFlags Any = BindingFlags.Public | BindingFlags.Instance | BindingFlags.IgnoreCase;
-            return type.GetProperty(name, Any) is { } property ? property.GetValue : type.GetField(name, Any) is { } field ? field.GetValue : null;
+            const BindingFlags Flags = BindingFlags.Public | BindingFlags.Instance | BindingFlags.IgnoreCase;
+            if (type.GetProperty(name, Flags) is { } property)
+            {
+                return property.GetValue;
+            }
+
+            return type.GetField(name, Flags) is { } field ? field.GetValue : null;
         }
     }
 }
