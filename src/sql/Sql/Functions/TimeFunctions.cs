@@ -35,23 +35,8 @@ internal static class TimeFunctions
             .Form(
                 "time TIMESTAMP, from STRING, to STRING -> TIMESTAMP",
                 arguments => (long)arguments[0]! + OffsetMs(arguments[2], arguments[0]) - OffsetMs(arguments[1], arguments[0]));
-        foreach (var (name, verb, sign) in new[] { ("ADD", "Adds a duration to", 1), ("SUB", "Takes a duration from", -1) })
-        {
-            catalog.Define("TIMESTAMP" + name, $"{verb} a TIMESTAMP." + Units)
-                .Form(
-                    "unit STRING, count INTEGER, time TIMESTAMP -> TIMESTAMP",
-                    arguments => checked((long)arguments[2]! + (sign * Duration(arguments))));
-            // Any remainder of less than a day is dropped.
-            catalog.Define("DATE" + name, $"{verb} a DATE." + Units)
-                .Form(
-                    "unit STRING, count INTEGER, date DATE -> DATE",
-                    arguments => checked((int)((Values.MsOf((int)arguments[2]!) + (sign * Duration(arguments))) / MsPerDay)));
-            catalog.Define("TIME" + name, $"{verb} a TIME, around midnight if need be." + Units)
-                .Form(
-                    "unit STRING, count INTEGER, time TIME -> TIME",
-                    arguments => Values.TimeOfDay((int)arguments[2]! + (sign * Duration(arguments))));
-        }
-
+        DefineArithmetic(catalog, "ADD", "Adds a duration to", sign: 1);
+        DefineArithmetic(catalog, "SUB", "Takes a duration from", sign: -1);
         catalog.Define("FROM_DAYS", "The DATE so many days after 1970-01-01.").Form("days INTEGER -> DATE", arguments => arguments[0]);
         catalog.Define("FROM_UNIXTIME", "The TIMESTAMP so many milliseconds after 1970-01-01.")
             .Form("ms BIGINT -> TIMESTAMP", arguments => arguments[0]);
@@ -61,6 +46,23 @@ internal static class TimeFunctions
         catalog.Define("UNIX_TIMESTAMP", "The milliseconds since 1970-01-01, of now or of a TIMESTAMP.")
             .Form(" -> BIGINT", _ => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())
             .Form("time TIMESTAMP -> BIGINT", arguments => arguments[0]);
+    }
+
+    private static void DefineArithmetic(FunctionCatalog catalog, string suffix, string verb, int sign)
+    {
+        catalog.Define("TIMESTAMP" + suffix, $"{verb} a TIMESTAMP." + Units)
+            .Form(
+                "unit STRING, count INTEGER, time TIMESTAMP -> TIMESTAMP",
+                arguments => checked((long)arguments[2]! + (sign * Duration(arguments))));
+        // Any remainder of less than a day is dropped.
+        catalog.Define("DATE" + suffix, $"{verb} a DATE." + Units)
+            .Form(
+                "unit STRING, count INTEGER, date DATE -> DATE",
+                arguments => checked((int)((Values.MsOf((int)arguments[2]!) + (sign * Duration(arguments))) / MsPerDay)));
+        catalog.Define("TIME" + suffix, $"{verb} a TIME, around midnight if need be." + Units)
+            .Form(
+                "unit STRING, count INTEGER, time TIME -> TIME",
+                arguments => Values.TimeOfDay((int)arguments[2]! + (sign * Duration(arguments))));
     }
 
     private static DatePattern Of(object? pattern) => Known.Get((string)pattern!);
@@ -94,14 +96,19 @@ internal static class TimeFunctions
     private static long OffsetMs(object? zone, object? time) =>
         (long)KnownZones.Get((string)zone!).GetUtcOffset(Values.TimeOf((long)time!)).TotalMilliseconds;
 
-    /// <returns>Milliseconds.</returns>
-    private static long Duration(object?[] arguments) => (int)arguments[1]! * (((string)arguments[0]!).ToUpperInvariant().TrimEnd('S') switch
+    private static long Duration(object?[] arguments)
     {
-        "MILLISECOND" => 1L,
-        "SECOND" => 1000L,
-        "MINUTE" => 60_000L,
-        "HOUR" => 3_600_000L,
-        "DAY" => MsPerDay,
-        _ => throw new ArgumentException($"There is no unit of time '{arguments[0]}'."),
-    });
+        var unit = (string)arguments[0]!;
+        var count = (int)arguments[1]!;
+        var unitMs = unit.ToUpperInvariant().TrimEnd('S') switch
+        {
+            "MILLISECOND" => 1L,
+            "SECOND" => TimeSpan.MillisecondsPerSecond,
+            "MINUTE" => TimeSpan.MillisecondsPerMinute,
+            "HOUR" => TimeSpan.MillisecondsPerHour,
+            "DAY" => TimeSpan.MillisecondsPerDay,
+            _ => throw new ArgumentException($"There is no unit of time '{unit}'."),
+        };
+        return count * unitMs;
+    }
 }

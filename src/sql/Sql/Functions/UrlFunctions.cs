@@ -13,33 +13,17 @@ internal static partial class UrlFunctions
             .Form("text STRING -> STRING", arguments => Encode((string)arguments[0]!));
         catalog.Define("URL_DECODE_PARAM", "The text that a parameter of a URL stands for.")
             .Form("text STRING -> STRING", arguments => Decode(((string)arguments[0]!).Replace('+', ' ')));
-        Add(
-            catalog,
-            "URL_EXTRACT_PROTOCOL",
-            "The protocol of a URL, such as https.",
-            url => url.Groups["scheme"] is { Success: true } scheme ? scheme.Value : null);
-        Add(
-            catalog,
-            "URL_EXTRACT_HOST",
-            "The host of a URL.",
-            url => Authority().Match(url.Groups["authority"].Value) is { Success: true } authority ? authority.Groups["host"].Value : null);
-        Add(
-            catalog,
-            "URL_EXTRACT_PATH",
-            "The path of a URL, with what is escaped in it decoded.",
-            url => IsOpaque(url) ? null : Decode(url.Groups["path"].Value));
+        Add(catalog, "URL_EXTRACT_PROTOCOL", "The protocol of a URL, such as https.", ExtractScheme);
+        Add(catalog, "URL_EXTRACT_HOST", "The host of a URL.", ExtractHost);
+        Add(catalog, "URL_EXTRACT_PATH", "The path of a URL, with what is escaped in it decoded.", ExtractPath);
         Add(catalog, "URL_EXTRACT_QUERY", "The query of a URL, with what is escaped in it decoded.", Query);
         Add(
             catalog,
             "URL_EXTRACT_FRAGMENT",
             "The fragment of a URL, behind #, with what is escaped in it decoded.",
-            url => url.Groups["fragment"] is { Success: true } fragment ? Decode(fragment.Value) : null);
+            ExtractFragment);
         catalog.Define("URL_EXTRACT_PORT", "The port that a URL names; null where it names none.")
-            .Form(
-                "url STRING -> INTEGER",
-                arguments => Authority().Match(Parse(arguments[0]).Groups["authority"].Value).Groups["port"] is { Length: > 0 } port
-                    ? int.Parse(port.Value, CultureInfo.InvariantCulture)
-                    : null);
+            .Form("url STRING -> INTEGER", arguments => ExtractPort(Parse(arguments[0])));
         catalog.Define("URL_EXTRACT_PARAMETER", "The value of a parameter in the query of a URL; an empty text where it has none.")
             .Form("url STRING, parameter STRING -> STRING", arguments => Parameter(Query(Parse(arguments[0])), (string)arguments[1]!));
     }
@@ -59,21 +43,69 @@ internal static partial class UrlFunctions
     }
 
     /// <summary>Checks what the regex does not: the first colon must end the scheme, and brackets may only enclose an IPv6 address.</summary>
-    private static bool HasOrder(Match url) =>
-        (url.Groups["scheme"].Success || !url.Groups["path"].Value.Split('/')[0].Contains(':', StringComparison.Ordinal))
-        && (url.Groups["authority"].Value is var authority && (!authority.AsSpan().ContainsAny('[', ']') || Authority().IsMatch(authority)));
+    private static bool HasOrder(Match url)
+    {
+        if (!url.Groups["scheme"].Success)
+        {
+            var firstSegment = url.Groups["path"].Value.Split('/')[0];
+            if (firstSegment.Contains(':', StringComparison.Ordinal))
+            {
+                return false;
+            }
+        }
+
+        var authority = url.Groups["authority"].Value;
+        var hasBrackets = authority.AsSpan().ContainsAny('[', ']');
+        return !hasBrackets || Authority().IsMatch(authority);
+    }
 
     /// <summary>Such as <c>mailto:ann@example.com</c>, which has neither path nor query.</summary>
     private static bool IsOpaque(Match url) =>
         url.Groups["scheme"].Success && !url.Groups["authority"].Success && !url.Groups["path"].Value.StartsWith('/');
 
-    private static string? Query(Match url) => !IsOpaque(url) && url.Groups["query"] is { Success: true } query ? Decode(query.Value) : null;
-
-    private static string? Parameter(string? query, string wanted)
+    private static string? ExtractScheme(Match url)
     {
-        foreach (var parts in query?.Split('&').Select(text => text.Split('=', 2)) ?? [])
+        var scheme = url.Groups["scheme"];
+        return scheme.Success ? scheme.Value : null;
+    }
+
+    private static string? ExtractHost(Match url)
+    {
+        var authority = Authority().Match(url.Groups["authority"].Value);
+        return authority.Success ? authority.Groups["host"].Value : null;
+    }
+
+    private static int? ExtractPort(Match url)
+    {
+        var port = Authority().Match(url.Groups["authority"].Value).Groups["port"];
+        return port.Length > 0 ? int.Parse(port.Value, CultureInfo.InvariantCulture) : null;
+    }
+
+    private static string? ExtractPath(Match url) => IsOpaque(url) ? null : Decode(url.Groups["path"].Value);
+
+    private static string? Query(Match url)
+    {
+        var query = url.Groups["query"];
+        return !IsOpaque(url) && query.Success ? Decode(query.Value) : null;
+    }
+
+    private static string? ExtractFragment(Match url)
+    {
+        var fragment = url.Groups["fragment"];
+        return fragment.Success ? Decode(fragment.Value) : null;
+    }
+
+    private static string? Parameter(string? query, string name)
+    {
+        if (query is null)
         {
-            if (parts[0] == wanted)
+            return null;
+        }
+
+        foreach (var parameter in query.Split('&'))
+        {
+            var parts = parameter.Split('=', 2);
+            if (parts[0] == name)
             {
                 return parts.Length == 2 ? parts[1] : "";
             }
@@ -87,9 +119,19 @@ internal static partial class UrlFunctions
         var result = new StringBuilder();
         foreach (var value in Encoding.UTF8.GetBytes(text))
         {
-            _ = char.IsAsciiLetterOrDigit((char)value) || (char)value is '-' or '_' or '.' or '*' ? result.Append((char)value)
-                : value == ' ' ? result.Append('+')
-                : result.Append(CultureInfo.InvariantCulture, $"%{value:X2}");
+            var character = (char)value;
+            if (char.IsAsciiLetterOrDigit(character) || character is '-' or '_' or '.' or '*')
+            {
+                result.Append(character);
+            }
+            else if (character == ' ')
+            {
+                result.Append('+');
+            }
+            else
+            {
+                result.Append(CultureInfo.InvariantCulture, $"%{value:X2}");
+            }
         }
 
         return result.ToString();
@@ -113,9 +155,13 @@ internal static partial class UrlFunctions
                 continue;
             }
 
-            bytes.Add(i + 2 < text.Length
-                && byte.TryParse(text.AsSpan(i + 1, 2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value)
-                ? value : throw new FormatException("A % in a URL needs two hexadecimal digits behind it."));
+            if (i + 2 >= text.Length
+                || !byte.TryParse(text.AsSpan(i + 1, 2), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value))
+            {
+                throw new FormatException("A % in a URL needs two hexadecimal digits behind it.");
+            }
+
+            bytes.Add(value);
             i += 2;
         }
 

@@ -8,8 +8,24 @@ internal static class ValueAggregates
     /// <param name="sign">1 for the largest, -1 for the smallest.</param>
     public static Aggregate Best(SqlType type, int sign)
     {
-        object? Better(object? left, object? right) => right is null ? left : left is null || Values.Compare(right, left) * sign > 0 ? right : left;
-        return new Aggregate(type, type, null, (state, row) => Better(state, row[0]), null, state => state, Better);
+        return new Aggregate(
+            type,
+            type,
+            Initial: null,
+            Add: (state, row) => ChooseExtreme(state, row[0]),
+            Remove: null,
+            Finish: state => state,
+            Merge: ChooseExtreme);
+
+        object? ChooseExtreme(object? left, object? right)
+        {
+            if (left is null || right is null)
+            {
+                return left ?? right;
+            }
+
+            return Values.Compare(right, left) * sign > 0 ? right : left;
+        }
     }
 
     /// <summary>
@@ -21,53 +37,83 @@ internal static class ValueAggregates
         var type = call.Types[0];
         var limit = count ?? 1;
         return new Aggregate(
-            new ArrayType(new StructType([("SEQ", SqlType.Bigint), ("VAL", type)])),
-            count is null ? type : new ArrayType(type),
-            new List<object?>(),
-            (state, row) =>
+            State: new ArrayType(new StructType([("SEQ", SqlType.Bigint), ("VAL", type)])),
+            Result: count is null ? type : new ArrayType(type),
+            Initial: new List<object?>(),
+            Add: AddValue,
+            Remove: null,
+            Finish: GetValues,
+            Merge: MergeBySequence);
+
+        object? AddValue(object? state, object?[] row)
+        {
+            var entries = CollectionFunctions.Items(state);
+            var isIgnored = row[0] is null && ignoresNulls;
+            var isComplete = !isLatest && entries.Count == limit;
+            if (isIgnored || isComplete)
             {
-                var items = CollectionFunctions.Items(state);
-                return (row[0] is null && ignoresNulls) || (!isLatest && items.Count == limit) ? state
-                    : new List<object?>([.. items.Count < limit ? items : items.Skip(1), new[] { NextNumber(), row[0] }]);
-            },
-            null,
-            state =>
-            {
-                var values = CollectionFunctions.Items(state).ConvertAll(item => ((object?[])item!)[1]);
-                return count is null ? values.FirstOrDefault() : values;
-            },
-            (left, right) =>
-            {
-                var items =
-                    CollectionFunctions.Items(left).Concat(CollectionFunctions.Items(right)).OrderBy(item => (long)((object?[])item!)[0]!).ToList();
-                return isLatest ? items.TakeLast(limit).ToList() : items.Take(limit).ToList();
-            });
+                return state;
+            }
+
+            var retained = entries.Count < limit ? entries : entries.Skip(1);
+            return new List<object?>([.. retained, new[] { NextNumber(), row[0] }]);
+        }
+
+        object? GetValues(object? state)
+        {
+            var values = CollectionFunctions.Items(state).ConvertAll(entry => ((object?[])entry!)[1]);
+            return count is null ? values.FirstOrDefault() : values;
+        }
+
+        object? MergeBySequence(object? left, object? right)
+        {
+            var entries = CollectionFunctions.Items(left)
+                .Concat(CollectionFunctions.Items(right))
+                .OrderBy(entry => (long)((object?[])entry!)[0]!)
+                .ToList();
+            return isLatest ? entries.TakeLast(limit).ToList() : entries.Take(limit).ToList();
+        }
     }
 
     /// <summary>ATTR. It keeps each value with its count, so that rows can be removed.</summary>
-    public static Aggregate Single(SqlType type)
-    {
-        Func<object?, object?[], object?> Change(int by) => (state, row) =>
-        {
-            var entries = CollectionFunctions.Items(state).ConvertAll(entry => (object?[])entry!);
-            var index = entries.FindIndex(entry => Values.AreEqual(entry[0], row[0]));
-            var count = (index < 0 ? 0 : (int)entries[index][1]!) + by;
-            if (index >= 0)
-            {
-                entries.RemoveAt(index);
-            }
+    public static Aggregate Single(SqlType type) => new(
+        State: new ArrayType(new StructType([("VALUE", type), ("COUNT", SqlType.Integer)])),
+        Result: type,
+        Initial: new List<object?>(),
+        Add: (state, row) => ChangeValueCount(state, row[0], 1),
+        Remove: (state, row) => ChangeValueCount(state, row[0], -1),
+        Finish: state => CollectionFunctions.Items(state) is [object?[] onlyEntry] ? onlyEntry[0] : null,
+        Merge: MergeValueCounts);
 
-            return count > 0 ? new List<object?>([.. entries, new[] { row[0], count }]) : new List<object?>(entries);
-        };
-        return new Aggregate(
-            new ArrayType(new StructType([("VALUE", type), ("COUNT", SqlType.Integer)])),
-            type,
-            new List<object?>(),
-            Change(1),
-            Change(-1),
-            state => CollectionFunctions.Items(state) is [object?[] only] ? only[0] : null,
-            (left, right) => CollectionFunctions.Items(right)
-                .Aggregate(left, (state, entry) => Change((int)((object?[])entry!)[1]!)(state, [((object?[])entry)[0]])));
+    private static List<object?> ChangeValueCount(object? state, object? value, int delta)
+    {
+        var entries = CollectionFunctions.Items(state).ConvertAll(entry => (object?[])entry!);
+        var index = entries.FindIndex(entry => Values.AreEqual(entry[0], value));
+        var count = delta;
+        if (index >= 0)
+        {
+            count += (int)entries[index][1]!;
+            entries.RemoveAt(index);
+        }
+
+        if (count <= 0)
+        {
+            return new List<object?>(entries);
+        }
+
+        return new List<object?>([.. entries, new[] { value, count }]);
+    }
+
+    private static object? MergeValueCounts(object? left, object? right)
+    {
+        var merged = left;
+        foreach (var entry in CollectionFunctions.Items(right))
+        {
+            var fields = (object?[])entry!;
+            merged = ChangeValueCount(merged, value: fields[0], delta: (int)fields[1]!);
+        }
+
+        return merged;
     }
 
     /// <summary>A number that is larger than all earlier ones. It is based on the clock, so that this also holds across restarts.</summary>

@@ -3,7 +3,10 @@ using System.Text.RegularExpressions;
 
 namespace Milena.Sql.Limits;
 
-/// <summary>Operations of functions that allocate by the content of a text, not by its length. Each reserves for the running call.</summary>
+/// <summary>
+/// Reserves memory for the running function call, for operations whose allocations depend on the content of a text
+/// rather than on its length.
+/// </summary>
 internal static class Allocations
 {
     private const int PartBytes = 80;
@@ -12,7 +15,7 @@ internal static class Allocations
     private const int ItemBytes = 320;
     private const int BacktrackBytes = 128;
 
-    /// <summary>Shorter texts are not searched.</summary>
+    /// <summary>Texts up to this length are not scanned for an estimate.</summary>
     private const int ShortLength = 1000;
 
     private static readonly SearchValues<char> ItemStarts = SearchValues.Create(",:[{");
@@ -47,8 +50,12 @@ internal static class Allocations
     }
 
     /// <summary>Estimates the memory for a JSON document, and for the values that are read from it.</summary>
-    public static long BytesToParse(ReadOnlySpan<byte> json) =>
-        (4L * json.Length) + ((long)PartBytes * json.CountAny(",:"u8)) + ((long)ItemBytes * json.CountAny("[{"u8));
+    public static long BytesToParse(ReadOnlySpan<byte> json)
+    {
+        long separators = json.CountAny(",:"u8);
+        long containers = json.CountAny("[{"u8);
+        return (4L * json.Length) + (PartBytes * separators) + (ItemBytes * containers);
+    }
 
     /// <summary>Reserves for writing a value as text or JSON.</summary>
     public static void ReserveEncoding(object? value, SqlType? type) => CallGuard.Reserve(RowEncoding.BytesOf(value, type));

@@ -1,9 +1,10 @@
 namespace Milena.Sql.Limits;
 
-/// <summary>Reserves the memory for one place in a plan that computes values: a function, an operator or a cast. Thread-safe.</summary>
+/// <summary>Reserves the memory for one call site in a plan: a function, an operator or a cast. Thread-safe.</summary>
 /// <remarks>
-/// During a call, a multiple of its arguments' size is reserved, and what the function declares with <see cref="Reserve"/>. The size of the largest
-/// result stays reserved until the statement ends, because the place does not know how long its row lives.
+/// During a call, the guard reserves a multiple of the arguments' size, plus what the function declares with
+/// <see cref="Reserve"/>. The size of the largest result stays reserved until the statement ends, because the call site
+/// does not know how long its row lives.
 /// </remarks>
 internal sealed class CallGuard(Growth growth)
 {
@@ -12,6 +13,8 @@ internal sealed class CallGuard(Growth growth)
 
     /// <summary>Smaller results count as a part of the plan.</summary>
     private const int SmallResultBytes = 1 << 10;
+
+    private const int PersistentWorstCaseDivisor = 16;
 
     [ThreadStatic]
     private static Frame _frame;
@@ -30,9 +33,20 @@ internal sealed class CallGuard(Growth growth)
     /// <exception cref="SqlException">The budget lacks them.</exception>
     public static void Reserve(long bytes) => _frame.Add(bytes);
 
-    /// <summary>As <see cref="Reserve"/>, for an estimate that is mostly garbage, or far too high for most arguments.</summary>
+    /// <summary>
+    /// As <see cref="Reserve"/>, for an estimate that covers mostly short-lived objects, or is far too high for most
+    /// arguments.
+    /// </summary>
     /// <remarks>A persistent query reserves only a part of it, because it could never get past a record that it wrongly rejects.</remarks>
-    public static void ReserveWorstCase(long bytes) => Reserve(_frame.Guard?.Budget is { IsPersistent: true } ? bytes / 16 : bytes);
+    public static void ReserveWorstCase(long bytes)
+    {
+        if (_frame.Guard?.Budget is { IsPersistent: true })
+        {
+            bytes /= PersistentWorstCaseDivisor;
+        }
+
+        Reserve(bytes);
+    }
 
     /// <summary>Declares the length that the text of the running call is about to reach.</summary>
     /// <exception cref="SqlException">The budget lacks the memory for the text and its builder.</exception>
@@ -55,7 +69,7 @@ internal sealed class CallGuard(Growth growth)
         }
 
         var guard = new CallGuard(growth);
-        return value => guard.Call(value, convert, static (given, body) => body(given));
+        return value => guard.Call(value, convert, static (argument, body) => body(argument));
     }
 
     /// <exception cref="SqlException">The budget lacks the memory for the call or its result.</exception>
@@ -86,14 +100,14 @@ internal sealed class CallGuard(Growth growth)
         return CountsResults ? Keep(result) : result;
     }
 
-    /// <summary>Counts a result of this place.</summary>
+    /// <summary>Reserves the size of a result of this call site, and returns the result.</summary>
     public object? Keep(object? result)
     {
         KeepBytes(Sizes.Of(result));
         return result;
     }
 
-    /// <summary>Reserves bytes until the statement ends, unless this place has already reserved as many.</summary>
+    /// <summary>Reserves bytes until the statement ends, unless this call site has already reserved as many.</summary>
     public void KeepBytes(long bytes)
     {
         if (bytes <= SmallResultBytes || Budget is not { } budget)
@@ -103,10 +117,10 @@ internal sealed class CallGuard(Growth growth)
 
         lock (_gate)
         {
-            var kept = _keptIn == budget ? _keptBytes : 0;
-            if (bytes > kept)
+            var reservedBytes = _keptIn == budget ? _keptBytes : 0;
+            if (bytes > reservedBytes)
             {
-                budget.Add(bytes - kept);
+                budget.Add(bytes - reservedBytes);
                 _keptIn = budget;
                 _keptBytes = bytes;
             }

@@ -5,12 +5,17 @@ namespace Milena.Sql.Limits;
 
 /// <summary>Counts the bytes of one owner, and reserves them in steps, so that most changes take no lock. Thread-safe.</summary>
 /// <param name="owner">The subject of the error message.</param>
-/// <param name="related">An account of the same request or session. An error counts the bytes of all such, because a retry holds them too.</param>
+/// <param name="related">
+/// An account of the same request or session. An error reports the bytes of all related accounts, because a retry would
+/// hold them too.
+/// </param>
 internal sealed class MemoryAccount(ServiceMemory memory, string owner, MemoryAccount? related = null) : IDisposable
 {
+    private const int MaxStepBytes = 16 << 10;
+
     private readonly Lock _gate = new();
     private readonly MemoryReservation _reservation = memory.Open(owner);
-    private readonly long _stepBytes = Math.Min(16 << 10, memory.MaxBytes >> 14);
+    private readonly long _stepBytes = Math.Min(MaxStepBytes, memory.MaxBytes >> 14);
     private readonly StrongBox<long> _relatedBytes = related?._relatedBytes ?? new();
     private MemoryReservation? _dedicated;
     private long _bytes;
@@ -77,8 +82,7 @@ internal sealed class MemoryAccount(ServiceMemory memory, string owner, MemoryAc
             }
 
             var missing = total - _reservedBytes + _stepBytes;
-            _dedicated ??= Dedicated?.Open(owner);
-            if (_dedicated?.TryGrow(missing) == true || TryReserve(missing) || (Caches.Release(memory) && TryReserve(missing)))
+            if (TryReserveFromAnyBudget(missing))
             {
                 CountReserved(missing);
                 return;
@@ -87,6 +91,18 @@ internal sealed class MemoryAccount(ServiceMemory memory, string owner, MemoryAc
             Interlocked.Add(ref _bytes, -added);
             throw Rejection(missing);
         }
+    }
+
+    private bool TryReserveFromAnyBudget(long bytes)
+    {
+        _dedicated ??= Dedicated?.Open(owner);
+        if (_dedicated?.TryGrow(bytes) == true || TryReserve(bytes))
+        {
+            return true;
+        }
+
+        var hasClearedCaches = Caches.Release(memory);
+        return hasClearedCaches && TryReserve(bytes);
     }
 
     private bool TryReserve(long bytes) => bytes <= MaxBytes - memory.ReservedBytes && _reservation.TryGrow(bytes);
@@ -99,15 +115,19 @@ internal sealed class MemoryAccount(ServiceMemory memory, string owner, MemoryAc
 
     private SqlException Rejection(long missing)
     {
-        var held = Volatile.Read(ref _relatedBytes.Value);
-        var needed = held + missing;
+        var ownBytes = Volatile.Read(ref _relatedBytes.Value);
+        var needed = ownBytes + missing;
         var cause = new MemoryLimitException(owner, needed, memory.MaxBytes);
 
         // Work that grows row by row always fails just below the limit, so other work is the cause only if it holds the larger part.
-        var isRetriable = needed <= MaxBytes && held <= memory.ReservedBytes - held;
-        var message = isRetriable || needed > memory.MaxBytes
-            ? cause.Message
-            : $"{owner} needs at least {needed} bytes of memory, which exceeds its share of {ServiceMemory.Setting} ({memory.MaxBytes}).";
+        var otherBytes = memory.ReservedBytes - ownBytes;
+        var isRetriable = needed <= MaxBytes && ownBytes <= otherBytes;
+        var message = cause.Message;
+        if (!isRetriable && needed <= memory.MaxBytes)
+        {
+            message = $"{owner} needs at least {needed} bytes of memory, which exceeds its share of {ServiceMemory.Setting} ({memory.MaxBytes}).";
+        }
+
         return new SqlException(message, cause) { State = SqlError.OutOfMemory, IsRetriable = isRetriable };
     }
 }

@@ -13,7 +13,7 @@ internal sealed class RowEncoding(IEnumerable<SqlType> columns)
 
     /// <summary>The characters that no format escapes.</summary>
     private static readonly SearchValues<char> Plain =
-        SearchValues.Create([.. Enumerable.Range(' ', 95).Select(code => (char)code).Except("\"\\")]);
+        SearchValues.Create([.. Enumerable.Range(' ', '~' - ' ' + 1).Select(code => (char)code).Except("\"\\")]);
 
     private readonly (int Index, SqlType Type)[] _growing = [.. columns.Index().Where(column => !Sizes.IsFixed(column.Item))];
     private readonly CallGuard _guard = new(Growth.None);
@@ -38,7 +38,7 @@ internal sealed class RowEncoding(IEnumerable<SqlType> columns)
         string text => ValueBytes + ((long)CharacterBytes * text.Length),
         byte[] bytes => ValueBytes + (2L * CharacterBytes * bytes.Length),
         WideDecimal wide => ValueBytes + (CharacterBytes * (wide.Scale + (3L * wide.Unscaled.GetByteCount()))),
-        decimal when type is DecimalType digits => ValueBytes + ((long)CharacterBytes * digits.Scale),
+        decimal when type is DecimalType decimalType => ValueBytes + ((long)CharacterBytes * decimalType.Scale),
         ICollection parts => ValueBytes + BytesOfParts(parts, type),
         _ => ValueBytes,
     };

@@ -34,7 +34,8 @@ internal static class Sizes
     /// <exception cref="SqlException">Together they are too large.</exception>
     public static object? Counted(object? value, ref long bytes)
     {
-        if ((bytes += Of(value)) > MaxComputed)
+        bytes += Of(value);
+        if (bytes > MaxComputed)
         {
             throw SqlError.Of(SqlError.ProgramLimitExceeded, $"values that are computed together may take {MaxComputed >> 20} MiB");
         }

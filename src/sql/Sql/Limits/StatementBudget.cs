@@ -89,7 +89,8 @@ internal sealed class StatementBudget : IDisposable
 
     public void Dispose()
     {
-        if (!Interlocked.Exchange(ref _hasEnded, true))
+        var hadEnded = Interlocked.Exchange(ref _hasEnded, true);
+        if (!hadEnded)
         {
             Ambient.Value = _outer;
             // Sessions retain thousands of prepared statements, each far smaller than a step of its account.

@@ -69,12 +69,15 @@ internal sealed record IsNull(Expression Value) : Expression
 /// <param name="Value">Null where each case has a condition of its own.</param>
 internal sealed record Case(Expression? Value, IReadOnlyList<(Expression When, Expression Then)> Cases, Expression? Else) : Expression
 {
-    public override IEnumerable<Expression> Parts =>
-        [
-            .. Value is null ? Array.Empty<Expression>() : [Value],
-            .. Cases.SelectMany(entry => new[] { entry.When, entry.Then }),
-            .. Else is null ? Array.Empty<Expression>() : [Else]
-        ];
+    public override IEnumerable<Expression> Parts
+    {
+        get
+        {
+            Expression[] operand = Value is null ? [] : [Value];
+            Expression[] fallback = Else is null ? [] : [Else];
+            return [.. operand, .. Cases.SelectMany(entry => new[] { entry.When, entry.Then }), .. fallback];
+        }
+    }
 }
 
 internal sealed record Cast(Expression Value, SqlType Type) : Expression
@@ -102,9 +105,20 @@ internal sealed record Call(string Name, IReadOnlyList<Expression> Arguments) : 
     /// <summary>Null unless this is the call of a window function.</summary>
     public Over? Over { get; init; }
 
-    public override IEnumerable<Expression> Parts => Filter is null && Over is null && OrderBy.Count == 0
-        ? Arguments
-        : [.. Arguments, .. OrderBy.Select(ordering => ordering.Value), .. Filter is null ? [] : new[] { Filter }, .. Over?.Parts ?? []];
+    public override IEnumerable<Expression> Parts
+    {
+        get
+        {
+            if (Filter is null && Over is null && OrderBy.Count == 0)
+            {
+                return Arguments;
+            }
+
+            Expression[] filter = Filter is null ? [] : [Filter];
+            var windowParts = Over?.Parts ?? [];
+            return [.. Arguments, .. OrderBy.Select(ordering => ordering.Value), .. filter, .. windowParts];
+        }
+    }
 }
 
 /// <summary>The argument of COUNT(*).</summary>

@@ -20,24 +20,28 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
 
     protected Expression Expression()
     {
-        var isWithin = _isWithin;
+        var isNested = _isWithin;
         _isWithin = true;
-        _operators = isWithin ? _operators : 0;
+        if (!isNested)
+        {
+            _operators = 0;
+        }
+
         var expression = Nested(Or);
-        _isWithin = isWithin;
+        _isWithin = isNested;
         return expression;
     }
 
     /// <summary>Reads a query that stands in parentheses.</summary>
-    protected abstract QueryExpression SubQuery();
+    protected abstract QueryExpression ReadSubQuery();
 
     /// <summary>Called for a construct that only pull queries support.</summary>
-    protected abstract void Ends(string what);
+    protected abstract void RequirePullQuery(string what);
 
-    private Binary Joined(string sign, Expression left, Expression right)
+    private Binary Joined(string symbol, Expression left, Expression right)
     {
         CountOperator();
-        return new Binary(sign, left, right);
+        return new Binary(symbol, left, right);
     }
 
     private void CountOperator()
@@ -47,7 +51,7 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
             throw Wrong($"an expression has more than {MaxOperators} operators; IN compares a value with many others");
         }
 
-        _operators = _operators + 1;
+        _operators++;
     }
 
     private Expression Or()
@@ -81,7 +85,8 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
         {
             if (TryTake(comparison))
             {
-                return new Binary(comparison == "!=" ? "<>" : comparison, value, Sum());
+                var symbol = comparison == "!=" ? "<>" : comparison;
+                return new Binary(symbol, value, Sum());
             }
         }
 
@@ -110,7 +115,7 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
             Expect("(");
             if (IsQuery)
             {
-                return Negated(isNegated, SubQuery(SubQueryKind.In, value));
+                return Negated(isNegated, ReadSubQueryExpression(SubQueryKind.In, value));
             }
 
             var values = List(Expression);
@@ -121,10 +126,7 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
         if (TryTake("LIKE"))
         {
             var pattern = Sum();
-            var escape = TryTake("ESCAPE") ? Take() : default;
-            return escape.Text is null or { Length: 1 }
-                ? Negated(isNegated, new Like(value, pattern, escape.Text?[0]))
-                : throw Wrong("ESCAPE takes one character");
+            return Negated(isNegated, new Like(value, pattern, ReadEscapeClause()));
         }
 
         if (isNegated)
@@ -133,6 +135,22 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
         }
 
         return value;
+    }
+
+    private char? ReadEscapeClause()
+    {
+        if (!TryTake("ESCAPE"))
+        {
+            return null;
+        }
+
+        var escape = Take().Text;
+        if (escape.Length != 1)
+        {
+            throw Wrong("ESCAPE takes one character");
+        }
+
+        return escape[0];
     }
 
     private static Expression Negated(bool isNegated, Expression expression) => isNegated ? new Unary("NOT", expression) : expression;
@@ -164,11 +182,16 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
         if (TryTake("-"))
         {
             // The sign is part of a whole number, because the smallest ones have no positive counterpart.
-            return Current.Kind == TokenKind.Integer ? WholeLiteral($"-{Take().Text}") : Nested(Sign) switch
+            if (Current.Kind == TokenKind.Integer)
+            {
+                return WholeLiteral($"-{Take().Text}");
+            }
+
+            return Nested(Sign) switch
             {
                 Literal { Value: int number } => new Literal(-number),
                 Literal { Value: long number } => new Literal(-number),
-                Literal { Value: (decimal or WideDecimal) and var number } => new Literal(Decimals.Negate(number)),
+                Literal { Value: decimal or WideDecimal } literal => new Literal(Decimals.Negate(literal.Value)),
                 Literal { Value: double number } => new Literal(-number),
                 var operand => new Unary("-", operand),
             };
@@ -177,9 +200,22 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
         return TryTake("+") ? Nested(Sign) : Suffixed();
     }
 
-    private Literal WholeLiteral(string text) => int.TryParse(text, CultureInfo.InvariantCulture, out var small) ? new Literal(small)
-        : long.TryParse(text, CultureInfo.InvariantCulture, out var large) ? new Literal(large)
-        : throw Rejected($"invalid numeric literal: {text} is no BIGINT, and needs a point to be a DECIMAL.", SqlError.NumericValueOutOfRange);
+    private Literal WholeLiteral(string text)
+    {
+        if (int.TryParse(text, CultureInfo.InvariantCulture, out var integer))
+        {
+            return new Literal(integer);
+        }
+
+        if (long.TryParse(text, CultureInfo.InvariantCulture, out var bigint))
+        {
+            return new Literal(bigint);
+        }
+
+        throw Rejected(
+            $"invalid numeric literal: {text} is no BIGINT, and needs a point to be a DECIMAL.",
+            SqlError.NumericValueOutOfRange);
+    }
 
     private Expression Suffixed()
     {
@@ -205,7 +241,8 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
         }
     }
 
-    private Expression Primary()
+    /// <returns>Null if no literal follows.</returns>
+    private Literal? TryReadLiteral()
     {
         var token = Current;
         switch (token.Kind)
@@ -215,7 +252,8 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
             case TokenKind.Integer:
                 return WholeLiteral(Take().Text);
             case TokenKind.Decimal:
-                if (Take().Text.Length > Decimals.MaxDigits)
+                Take();
+                if (token.Text.Length > Decimals.MaxDigits)
                 {
                     throw Wrong($"a number has at most {Decimals.MaxDigits} digits");
                 }
@@ -232,23 +270,6 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
                 return new Literal(real);
         }
 
-        if (TryTake("EXISTS", "("))
-        {
-            return SubQuery(SubQueryKind.Exists, null);
-        }
-
-        if (TryTake("("))
-        {
-            if (IsQuery)
-            {
-                return SubQuery(SubQueryKind.Value, null);
-            }
-
-            var inner = Expression();
-            Expect(")");
-            return inner;
-        }
-
         if (TryTake("TRUE"))
         {
             return new Literal(true);
@@ -259,9 +280,31 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
             return new Literal(false);
         }
 
-        if (TryTake("NULL"))
+        return TryTake("NULL") ? new Literal(null) : null;
+    }
+
+    private Expression Primary()
+    {
+        if (TryReadLiteral() is { } literal)
         {
-            return new Literal(null);
+            return literal;
+        }
+
+        if (TryTake("EXISTS", "("))
+        {
+            return ReadSubQueryExpression(SubQueryKind.Exists, null);
+        }
+
+        if (TryTake("("))
+        {
+            if (IsQuery)
+            {
+                return ReadSubQueryExpression(SubQueryKind.Value, null);
+            }
+
+            var inner = Expression();
+            Expect(")");
+            return inner;
         }
 
         if (TryTake("CASE"))
@@ -305,18 +348,18 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
     private bool IsQuery => Current.Is("SELECT") || Current.Is("WITH");
 
     /// <summary>Reads a subquery whose opening parenthesis was already read.</summary>
-    private SubQuery SubQuery(SubQueryKind kind, Expression? value)
+    private SubQuery ReadSubQueryExpression(SubQueryKind kind, Expression? value)
     {
         var start = Current.Start;
-        var query = SubQuery();
+        var query = ReadSubQuery();
         var text = TextFrom(start);
         Expect(")");
         return new SubQuery(kind, value, query, text);
     }
 
-    private (T Key, Expression Value) Entry<T>(Func<T> key)
+    private (T Key, Expression Value) Entry<T>(Func<T> readKey)
     {
-        var name = key();
+        var name = readKey();
         Expect(":=");
         return (name, Expression());
     }
@@ -351,7 +394,7 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
         }
 
         var name = Take().Text;
-        if (Current.Kind == TokenKind.Text && name is "DATE" or "TIME" or "TIMESTAMP" && Current.Kind == TokenKind.Text)
+        if (Current.Kind == TokenKind.Text && name is "DATE" or "TIME" or "TIMESTAMP")
         {
             return new Cast(new Literal(Take().Text), SqlType.Find(name)!);
         }
@@ -361,28 +404,47 @@ internal abstract class ExpressionReader(string text, IReadOnlyDictionary<string
             var isDistinct = TryTake("DISTINCT");
             if (isDistinct)
             {
-                Ends($"{name}(DISTINCT …)");
+                RequirePullQuery($"{name}(DISTINCT …)");
             }
 
-            var arguments = Current.Is(")") ? [] : TryTake("*") ? [new Star()] : List(Argument);
-            Expect(")");
-            if (name == "COUNT" && arguments.Count == 0)
+            List<Expression> arguments = [];
+            if (TryTake("*"))
             {
                 arguments = [new Star()];
             }
+            else if (!Current.Is(")"))
+            {
+                arguments = List(Argument);
+            }
 
-            return new Call(
-                name,
-                arguments is [ColumnReference { Source: null } unit, _, _] && FunctionsOfUnits.Contains(name)
-                        && Units.Contains(unit.Name.TrimEnd('S'))
-                    ? [new Literal(unit.Name), arguments[1], arguments[2]]
-                    : arguments)
-            { IsDistinct = isDistinct };
+            Expect(")");
+            return new Call(name, NormalizeArguments(name, arguments)) { IsDistinct = isDistinct };
         }
 
-        return TryTake(".")
-            ? new ColumnReference(name, Name("the name of a column"))
-            : new ColumnReference(null, name) { IsInDoubleQuotes = Text[Before.Start] == '"' };
+        if (TryTake("."))
+        {
+            return new ColumnReference(name, Name("the name of a column"));
+        }
+
+        return new ColumnReference(null, name) { IsInDoubleQuotes = Text[Before.Start] == '"' };
+    }
+
+    /// <summary>Turns COUNT() into COUNT(*), and a time unit that was read as a column into a string.</summary>
+    private static List<Expression> NormalizeArguments(string function, List<Expression> arguments)
+    {
+        if (function == "COUNT" && arguments.Count == 0)
+        {
+            return [new Star()];
+        }
+
+        if (FunctionsOfUnits.Contains(function)
+            && arguments is [ColumnReference { Source: null } unit, var count, var time]
+            && Units.Contains(unit.Name.TrimEnd('S')))
+        {
+            return [new Literal(unit.Name), count, time];
+        }
+
+        return arguments;
     }
 
     private Expression Argument()

@@ -20,48 +20,65 @@ internal static class ExpressionRewriter
     public static Expression Replace(this Expression expression, Func<Expression, Expression?> replace)
     {
         StatementBudget.Step();
-        if (replace(expression) is { } other)
+        if (replace(expression) is { } replacement)
         {
-            return other;
+            return replacement;
         }
 
-        Expression Next(Expression part) => part.Replace(replace);
-        Expression? Optional(Expression? part) => part?.Replace(replace);
-        IReadOnlyList<Ordering> Sorted(IReadOnlyList<Ordering> all) => [.. all.Select(ordering => ordering with { Value = Next(ordering.Value) })];
-        FrameBound Bound(FrameBound bound) => bound with { Offset = Optional(bound.Offset) };
-        Frame? Framed(Frame? frame) => frame is null ? null : frame with { Start = Bound(frame.Start), End = Bound(frame.End) };
         return expression switch
         {
-            Unary unary => unary with { Operand = Next(unary.Operand) },
-            Binary binary => binary with { Left = Next(binary.Left), Right = Next(binary.Right) },
-            Between between => new Between(Next(between.Value), Next(between.Low), Next(between.High)),
-            In @in => new In(Next(@in.Value), [.. @in.Values.Select(Next)]),
-            Like like => like with { Value = Next(like.Value), Pattern = Next(like.Pattern) },
-            IsNull isNull => new IsNull(Next(isNull.Value)),
+            Unary unary => unary with { Operand = Rewrite(unary.Operand) },
+            Binary binary => binary with { Left = Rewrite(binary.Left), Right = Rewrite(binary.Right) },
+            Between between => new Between(Rewrite(between.Value), Rewrite(between.Low), Rewrite(between.High)),
+            In @in => new In(Rewrite(@in.Value), [.. @in.Values.Select(Rewrite)]),
+            Like like => like with { Value = Rewrite(like.Value), Pattern = Rewrite(like.Pattern) },
+            IsNull isNull => new IsNull(Rewrite(isNull.Value)),
             Case @case => new Case(
-                @case.Value is null ? null : Next(@case.Value),
-                [.. @case.Cases.Select(entry => (Next(entry.When), Next(entry.Then)))],
-                @case.Else is null ? null : Next(@case.Else)),
-            Cast cast => cast with { Value = Next(cast.Value) },
+                RewriteOptional(@case.Value),
+                [.. @case.Cases.Select(entry => (Rewrite(entry.When), Rewrite(entry.Then)))],
+                RewriteOptional(@case.Else)),
+            Cast cast => cast with { Value = Rewrite(cast.Value) },
             Call call => call with
             {
-                Arguments = [.. call.Arguments.Select(Next)],
-                OrderBy = Sorted(call.OrderBy),
-                Filter = Optional(call.Filter),
-                Over = call.Over is { } over ? new Over([.. over.PartitionBy.Select(Next)], Sorted(over.OrderBy), Framed(over.Frame)) : null,
+                Arguments = [.. call.Arguments.Select(Rewrite)],
+                OrderBy = RewriteOrderings(call.OrderBy),
+                Filter = RewriteOptional(call.Filter),
+                Over = RewriteOver(call.Over),
             },
-            Quantified any => any with { Value = Next(any.Value), Array = Next(any.Array) },
-            Slice slice => new Slice(Next(slice.Value), Optional(slice.From), Optional(slice.To)),
-            RowOf row => new RowOf([.. row.Items.Select(Next)]),
-            SubQuery query => query with { Value = query.Value is null ? null : Next(query.Value) },
-            Computed computed => computed with { Arguments = [.. computed.Arguments.Select(Next)] },
-            Lambda lambda => lambda with { Body = Next(lambda.Body) },
-            Subscript subscript => new Subscript(Next(subscript.Value), Next(subscript.Index)),
-            Field field => field with { Value = Next(field.Value) },
-            ArrayOf array => new ArrayOf([.. array.Items.Select(Next)]),
-            MapOf map => new MapOf([.. map.Entries.Select(entry => (Next(entry.Key), Next(entry.Value)))]),
-            StructOf fields => new StructOf([.. fields.Fields.Select(field => (field.Name, Next(field.Value)))]),
+            Quantified quantified => quantified with { Value = Rewrite(quantified.Value), Array = Rewrite(quantified.Array) },
+            Slice slice => new Slice(Rewrite(slice.Value), RewriteOptional(slice.From), RewriteOptional(slice.To)),
+            RowOf row => new RowOf([.. row.Items.Select(Rewrite)]),
+            SubQuery query => query with { Value = RewriteOptional(query.Value) },
+            Computed computed => computed with { Arguments = [.. computed.Arguments.Select(Rewrite)] },
+            Lambda lambda => lambda with { Body = Rewrite(lambda.Body) },
+            Subscript subscript => new Subscript(Rewrite(subscript.Value), Rewrite(subscript.Index)),
+            Field field => field with { Value = Rewrite(field.Value) },
+            ArrayOf array => new ArrayOf([.. array.Items.Select(Rewrite)]),
+            MapOf map => new MapOf([.. map.Entries.Select(entry => (Rewrite(entry.Key), Rewrite(entry.Value)))]),
+            StructOf fields => new StructOf([.. fields.Fields.Select(field => (field.Name, Rewrite(field.Value)))]),
             _ => expression,
         };
+
+        Expression Rewrite(Expression part) => part.Replace(replace);
+
+        Expression? RewriteOptional(Expression? part) => part?.Replace(replace);
+
+        IReadOnlyList<Ordering> RewriteOrderings(IReadOnlyList<Ordering> orderings) =>
+            [.. orderings.Select(ordering => ordering with { Value = Rewrite(ordering.Value) })];
+
+        FrameBound RewriteBound(FrameBound bound) => bound with { Offset = RewriteOptional(bound.Offset) };
+
+        Frame? RewriteFrame(Frame? frame) =>
+            frame is null ? null : frame with { Start = RewriteBound(frame.Start), End = RewriteBound(frame.End) };
+
+        Over? RewriteOver(Over? over)
+        {
+            if (over is null)
+            {
+                return null;
+            }
+
+            return new Over([.. over.PartitionBy.Select(Rewrite)], RewriteOrderings(over.OrderBy), RewriteFrame(over.Frame));
+        }
     }
 }

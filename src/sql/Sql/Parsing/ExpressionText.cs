@@ -28,8 +28,10 @@ internal static class ExpressionText
         Case @case =>
             $"(CASE {Of(@case.Value)} {string.Join(" ", @case.Cases.Select(entry => $"WHEN {Of(entry.When)} THEN {Of(entry.Then)}"))} ELSE "
                 + $"{Of(@case.Else)} END)",
-        Cast cast => $"CAST({Of(cast.Value)} AS {cast.Type}{(cast.Modifier is { } size ? $"({size})" : "")})",
-        Call call => $"{call.Name}({(call.IsDistinct ? "DISTINCT " : "")}{List(call.Arguments)}){ClausesOf(call)}",
+        Cast { Modifier: { } size } cast => $"CAST({Of(cast.Value)} AS {cast.Type}({size}))",
+        Cast cast => $"CAST({Of(cast.Value)} AS {cast.Type})",
+        Call { IsDistinct: true } call => $"{call.Name}(DISTINCT {List(call.Arguments)}){ClausesOf(call)}",
+        Call call => $"{call.Name}({List(call.Arguments)}){ClausesOf(call)}",
         Parameter parameter => $"${parameter.Number}",
         Quantified any => $"({Of(any.Value)} {any.Operator} {(any.IsAll ? "ALL" : "ANY")} ({Of(any.Array)}))",
         Slice slice => $"{Of(slice.Value)}[{Of(slice.From)}:{Of(slice.To)}]",
@@ -60,17 +62,47 @@ internal static class ExpressionText
         };
     }
 
-    private static string ClausesOf(Call call) =>
-        (call.OrderBy.Count == 0 ? "" : $" {(call.IsWithinGroup ? "WITHIN GROUP " : "")}(ORDER BY {Sorted(call.OrderBy)})")
-            + (call.Filter is null ? "" : $" FILTER (WHERE {Of(call.Filter)})")
-            + (call.Over is { } over ? $" OVER (PARTITION BY {List(over.PartitionBy)} ORDER BY {Sorted(over.OrderBy)} {FrameOf(over.Frame)})" : "");
+    private static string ClausesOf(Call call)
+    {
+        var clauses = "";
+        if (call.OrderBy.Count > 0)
+        {
+            var withinGroup = call.IsWithinGroup ? "WITHIN GROUP " : "";
+            clauses += $" {withinGroup}(ORDER BY {Sorted(call.OrderBy)})";
+        }
 
-    private static string FrameOf(Frame? frame) =>
-        frame is null ? "" : $"{frame.Unit} BETWEEN {Of(frame.Start.Offset)} {frame.Start.Kind} AND {Of(frame.End.Offset)} {frame.End.Kind}";
+        if (call.Filter is not null)
+        {
+            clauses += $" FILTER (WHERE {Of(call.Filter)})";
+        }
 
-    private static string Sorted(IEnumerable<Ordering> all) =>
-        string.Join(", ", all.Select(ordering =>
-            $"{Of(ordering.Value)} {(ordering.IsDescending ? "DESC" : "ASC")} {(ordering.NullsFirst is true ? "FIRST" : "LAST")}"));
+        if (call.Over is { } over)
+        {
+            clauses += $" OVER (PARTITION BY {List(over.PartitionBy)} ORDER BY {Sorted(over.OrderBy)} {FrameOf(over.Frame)})";
+        }
+
+        return clauses;
+    }
+
+    private static string FrameOf(Frame? frame)
+    {
+        if (frame is null)
+        {
+            return "";
+        }
+
+        var (unit, start, end) = frame;
+        return $"{unit} BETWEEN {Of(start.Offset)} {start.Kind} AND {Of(end.Offset)} {end.Kind}";
+    }
+
+    private static string Sorted(IEnumerable<Ordering> orderings) => string.Join(", ", orderings.Select(FormatOrdering));
+
+    private static string FormatOrdering(Ordering ordering)
+    {
+        var direction = ordering.IsDescending ? "DESC" : "ASC";
+        var nulls = ordering.NullsFirst is true ? "FIRST" : "LAST";
+        return $"{Of(ordering.Value)} {direction} {nulls}";
+    }
 
     private static string List(IEnumerable<Expression> expressions) => string.Join(", ", expressions.Select(Of));
 }

@@ -40,12 +40,15 @@ internal sealed class Lexer(string text)
         }
     }
 
-    /// <summary>Line and column of a place, both from 1.</summary>
+    /// <summary>The line and the column are both counted from 1.</summary>
     public static (int Line, int Column) PlaceOf(string text, int position)
     {
         var before = text.AsSpan(0, position);
         return (before.Count('\n') + 1, position - before.LastIndexOf('\n'));
     }
+
+    /// <returns>The null character beyond the end of the text.</returns>
+    private char PeekCharacter(int ahead = 0) => _at + ahead < text.Length ? text[_at + ahead] : '\0';
 
     private Token Next()
     {
@@ -60,10 +63,12 @@ internal sealed class Lexer(string text)
         if (first is '\'' or '"' or '`')
         {
             var value = Quoted(first);
-            return new Token(first == '\'' ? TokenKind.Text : TokenKind.QuotedName, value, start, _at);
+            var kind = first == '\'' ? TokenKind.Text : TokenKind.QuotedName;
+            return new Token(kind, value, start, _at);
         }
 
-        if (char.IsAsciiDigit(first) || (first == '.' && _at + 1 < text.Length && char.IsAsciiDigit(text[_at + 1])))
+        var startsFraction = first == '.' && char.IsAsciiDigit(PeekCharacter(1));
+        if (char.IsAsciiDigit(first) || startsFraction)
         {
             return Number();
         }
@@ -139,25 +144,27 @@ internal sealed class Lexer(string text)
         var start = _at;
         var kind = TokenKind.Integer;
         SkipDigits();
-        if (_at < text.Length && text[_at] == '.')
+        if (PeekCharacter() == '.')
         {
             kind = TokenKind.Decimal;
             _at++;
             SkipDigits();
         }
 
-        if (_at < text.Length && text[_at] is 'e' or 'E')
+        if (PeekCharacter() is 'e' or 'E')
         {
-            var digits = _at + 1 < text.Length && text[_at + 1] is '+' or '-' ? _at + 2 : _at + 1;
-            if (digits < text.Length && char.IsAsciiDigit(text[digits]))
+            var hasSign = PeekCharacter(1) is '+' or '-';
+            var prefixLength = hasSign ? 2 : 1;
+            if (char.IsAsciiDigit(PeekCharacter(prefixLength)))
             {
                 kind = TokenKind.Double;
-                _at = digits;
+                _at += prefixLength;
                 SkipDigits();
             }
         }
 
-        if (kind == TokenKind.Integer && _at < text.Length && (char.IsLetter(text[_at]) || text[_at] == '_'))
+        var continuesAsName = char.IsLetter(PeekCharacter()) || PeekCharacter() == '_';
+        if (kind == TokenKind.Integer && continuesAsName)
         {
             // Names may begin with digits.
             Word();
@@ -169,7 +176,7 @@ internal sealed class Lexer(string text)
 
     private void SkipDigits()
     {
-        while (_at < text.Length && char.IsAsciiDigit(text[_at]))
+        while (char.IsAsciiDigit(PeekCharacter()))
         {
             _at++;
         }
@@ -178,7 +185,7 @@ internal sealed class Lexer(string text)
     private string Word()
     {
         var start = _at;
-        while (_at < text.Length && (char.IsLetterOrDigit(text[_at]) || text[_at] is '_' or '@' or '$'))
+        while (char.IsLetterOrDigit(PeekCharacter()) || PeekCharacter() is '_' or '@' or '$')
         {
             _at++;
         }

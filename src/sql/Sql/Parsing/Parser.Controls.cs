@@ -9,7 +9,11 @@ internal sealed partial class Parser
         if (TryTake("TERMINATE"))
         {
             // Older versions of ksqlDB had the word QUERY there.
-            _ = Peek().Kind is TokenKind.Word or TokenKind.QuotedName && TryTake("QUERY");
+            if (Peek().Kind is TokenKind.Word or TokenKind.QuotedName)
+            {
+                TryTake("QUERY");
+            }
+
             return new TerminateQuery(QueryOrAll());
         }
 

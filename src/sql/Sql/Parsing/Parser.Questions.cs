@@ -49,10 +49,9 @@ internal sealed partial class Parser
             return new ShowConnectors(null);
         }
 
-        if (Peek().Is("CONNECTORS") && (Current.Is("SOURCE") || Current.Is("SINK")))
+        var isSource = TryTake("SOURCE", "CONNECTORS");
+        if (isSource || TryTake("SINK", "CONNECTORS"))
         {
-            var isSource = Take().Is("SOURCE");
-            Take();
             return new ShowConnectors(isSource);
         }
 
@@ -84,7 +83,8 @@ internal sealed partial class Parser
 
     private Explain Explain()
     {
-        if (IsName && (Peek().Is(";") || Peek().Kind == TokenKind.End))
+        var isLastToken = Peek().Is(";") || Peek().Kind == TokenKind.End;
+        if (IsName && isLastToken)
         {
             return new Explain(Name(), null);
         }
@@ -113,15 +113,14 @@ internal sealed partial class Parser
         }
 
         // A function's name may be a keyword, and a source may be called FUNCTION.
-        if (Current.Is("FUNCTION") && Peek().Kind is TokenKind.Word or TokenKind.QuotedName && !Peek().Is("EXTENDED"))
+        var isFollowedByName = Peek().Kind is TokenKind.Word or TokenKind.QuotedName && !Peek().Is("EXTENDED");
+        if (isFollowedByName && TryTake("FUNCTION"))
         {
-            Take();
             return new DescribeFunction(Take().Text.ToUpperInvariant());
         }
 
         // Older versions of ksqlDB had EXTENDED before the name.
-        var isExtended = Current.Is("EXTENDED") && Peek().Kind is TokenKind.Word or TokenKind.QuotedName && !Peek().Is("EXTENDED")
-            && TryTake("EXTENDED");
+        var isExtended = isFollowedByName && TryTake("EXTENDED");
         var name = Name("the name of a stream or table");
         return new DescribeSource(name, TryTake("EXTENDED") || isExtended);
     }
@@ -136,38 +135,34 @@ internal sealed partial class Parser
             throw Wrong("INTERVAL has to be at least 1");
         }
 
-        return new PrintTopic(topic, fromBeginning, interval, TryTake("LIMIT") ? WholeNumber() : null);
+        int? limit = TryTake("LIMIT") ? WholeNumber() : null;
+        return new PrintTopic(topic, fromBeginning, interval, limit);
     }
 
     private Statement Assert()
     {
         if (Current.Is("STREAM") || Current.Is("TABLE"))
         {
-            var isTable = Take().Is("TABLE");
-            return new AssertSource(
-                Name($"the name of a {(isTable ? "table" : "stream")}"),
-                isTable,
-                Current.Is("(") ? Columns() : [],
-                TryTake("WITH") ? Properties() : []);
+            return ReadAssertSource();
         }
 
-        var isGone = TryTake("NULL");
-        if (isGone || Current.Is("VALUES"))
+        var isTombstone = TryTake("NULL");
+        if (isTombstone || Current.Is("VALUES"))
         {
             Expect("VALUES");
             var (name, columns) = NameAndColumns();
-            Expect(isGone ? "KEY" : "VALUES");
+            Expect(isTombstone ? "KEY" : "VALUES");
             Expect("(");
             var values = List(Expression);
             Expect(")");
-            return new AssertValues(new InsertValues(name, columns, values), isGone);
+            return new AssertValues(new InsertValues(name, columns, values), isTombstone);
         }
 
         var exists = !TryTake("NOT", "EXISTS");
         if (TryTake("TOPIC"))
         {
             var topic = Resource("the name of a topic");
-            var properties = TryTake("WITH") ? Properties() : [];
+            var properties = ReadOptionalProperties();
             return new AssertTopic(topic, exists, properties, Timeout());
         }
 
@@ -182,6 +177,14 @@ internal sealed partial class Parser
         return new AssertSchema(subject, id, exists, Timeout());
     }
 
+    private AssertSource ReadAssertSource()
+    {
+        var isTable = Take().Is("TABLE");
+        var name = ReadSourceName(isTable);
+        var columns = Current.Is("(") ? Columns() : [];
+        return new AssertSource(name, isTable, columns, ReadOptionalProperties());
+    }
+
     private TimeSpan? Timeout() => TryTake("TIMEOUT") ? Duration() : null;
 
     /// <summary>Reads the name of a topic or subject, which keeps its case with or without quotes.</summary>
@@ -194,7 +197,8 @@ internal sealed partial class Parser
 
         var token = Current;
         var name = Name(what);
-        if ((Current.Is("-") || Current.Is(".")) && Current.Start == token.End)
+        var isAtSeparator = Current.Is("-") || Current.Is(".");
+        if (isAtSeparator && Current.Start == token.End)
         {
             throw Wrong($"{what} with '{Current.Text}' in it has to stand in quotes");
         }

@@ -71,7 +71,8 @@ internal sealed partial class Parser(string text, IReadOnlyDictionary<string, Sq
             return new CreateType(typeName, ifMissing, Type());
         }
 
-        if (Peek().Is("CONNECTOR") && (Current.Is("SINK") || Current.Is("SOURCE")))
+        var isAtConnectorKind = Current.Is("SINK") || Current.Is("SOURCE");
+        if (isAtConnectorKind && Peek().Is("CONNECTOR"))
         {
             return CreateConnector();
         }
@@ -84,18 +85,27 @@ internal sealed partial class Parser(string text, IReadOnlyDictionary<string, Sq
         }
 
         var ifNotExists = TryTake("IF", "NOT", "EXISTS");
-        var name = Name($"the name of a {(isTable ? "table" : "stream")}");
+        var name = ReadSourceName(isTable);
         var columns = Current.Is("(") ? Columns() : [];
-        var properties = TryTake("WITH") ? Properties() : [];
-        if (TryTake("AS"))
+        var properties = ReadOptionalProperties();
+        if (!TryTake("AS"))
         {
-            return columns.Count == 0
-                ? new CreateAs(name, isTable, orReplace, ifNotExists, properties, EndlessQuery($"CREATE {(isTable ? "TABLE" : "STREAM")} AS SELECT"))
-                : throw Wrong("the columns follow from the query, and cannot be listed too");
+            return new CreateSource(name, isTable, orReplace, ifNotExists, isReadOnly, columns, properties);
         }
 
-        return new CreateSource(name, isTable, orReplace, ifNotExists, isReadOnly, columns, properties);
+        if (columns.Count > 0)
+        {
+            throw Wrong("the columns follow from the query, and cannot be listed too");
+        }
+
+        var kind = isTable ? "TABLE" : "STREAM";
+        var query = EndlessQuery($"CREATE {kind} AS SELECT");
+        return new CreateAs(name, isTable, orReplace, ifNotExists, properties, query);
     }
+
+    private string ReadSourceName(bool isTable) => Name(isTable ? "the name of a table" : "the name of a stream");
+
+    private Dictionary<string, object?> ReadOptionalProperties() => TryTake("WITH") ? Properties() : [];
 
     private CreateConnector CreateConnector()
     {
@@ -116,48 +126,52 @@ internal sealed partial class Parser(string text, IReadOnlyDictionary<string, Sq
         }
 
         var name = Name("the name of a stream or table");
-        return new AlterSource(name, isTable, List(() =>
-        {
-            Expect("ADD");
-            TryTake("COLUMN");
-            return (Name("the name of a column"), Type());
-        }));
+        return new AlterSource(name, isTable, List(ReadAddColumn));
+    }
+
+    private (string Name, SqlType Type) ReadAddColumn()
+    {
+        Expect("ADD");
+        TryTake("COLUMN");
+        return (Name("the name of a column"), Type());
     }
 
     private List<ColumnDefinition> Columns()
     {
         Expect("(");
-        var columns = List(() =>
-        {
-            var name = Name("the name of a column");
-            var type = Type();
-            if (TryTake("PRIMARY"))
-            {
-                Expect("KEY");
-                return new ColumnDefinition(name, type, ColumnKind.Key, "PRIMARY");
-            }
-
-            if (TryTake("KEY"))
-            {
-                return new ColumnDefinition(name, type, ColumnKind.Key, null);
-            }
-
-            if (TryTake("HEADERS"))
-            {
-                return new ColumnDefinition(name, type, ColumnKind.Headers, null);
-            }
-
-            if (TryTake("HEADER", "("))
-            {
-                var header = Take().Text;
-                Expect(")");
-                return new ColumnDefinition(name, type, ColumnKind.Header, header);
-            }
-
-            return new ColumnDefinition(name, type, ColumnKind.Value, null);
-        });
+        var columns = List(ReadColumnDefinition);
         Expect(")");
         return columns;
+    }
+
+    private ColumnDefinition ReadColumnDefinition()
+    {
+        var name = Name("the name of a column");
+        var type = Type();
+        if (TryTake("PRIMARY"))
+        {
+            Expect("KEY");
+            return new ColumnDefinition(name, type, ColumnKind.Key, "PRIMARY");
+        }
+
+        if (TryTake("KEY"))
+        {
+            return new ColumnDefinition(name, type, ColumnKind.Key, null);
+        }
+
+        if (TryTake("HEADERS"))
+        {
+            return new ColumnDefinition(name, type, ColumnKind.Headers, null);
+        }
+
+        if (TryTake("HEADER", "("))
+        {
+            var header = Take().Text;
+            Expect(")");
+            return new ColumnDefinition(name, type, ColumnKind.Header, header);
+        }
+
+        return new ColumnDefinition(name, type, ColumnKind.Value, null);
     }
 
     private Statement Insert()
@@ -175,7 +189,7 @@ internal sealed partial class Parser(string text, IReadOnlyDictionary<string, Sq
             return new InsertValues(name, columns, values);
         }
 
-        var properties = TryTake("WITH") ? Properties() : [];
+        var properties = ReadOptionalProperties();
         return new InsertInto(name, properties, EndlessQuery("INSERT INTO"));
     }
 
@@ -209,6 +223,11 @@ internal sealed partial class Parser(string text, IReadOnlyDictionary<string, Sq
 
         var ifExists = TryTake("IF", "EXISTS");
         var name = Name();
-        return isType ? new DropType(name, ifExists) : new DropSource(name, isTable, ifExists, TryTake("DELETE", "TOPIC"));
+        if (isType)
+        {
+            return new DropType(name, ifExists);
+        }
+
+        return new DropSource(name, isTable, ifExists, DeletesTopic: TryTake("DELETE", "TOPIC"));
     }
 }

@@ -19,8 +19,17 @@ internal partial class QueryReader
         var expression = QueryExpression();
         _mayEnd = false;
         var first = expression.Branches[0].First;
-        return first.Emits is null ? new Select(first) { Expression = expression }
-            : _ending is null ? new Select(first) : throw OnlyEnding(_ending);
+        if (first.Emits is null)
+        {
+            return new Select(first) { Expression = expression };
+        }
+
+        if (_ending is not null)
+        {
+            throw OnlyEnding(_ending);
+        }
+
+        return new Select(first);
     }
 
     /// <summary>Reads the query of a statement that starts a persistent query.</summary>
@@ -35,9 +44,9 @@ internal partial class QueryReader
         return query;
     }
 
-    protected override QueryExpression SubQuery()
+    protected override QueryExpression ReadSubQuery()
     {
-        Ends("a query within another");
+        RequirePullQuery("a query within another");
         var query = Nested(QueryExpression);
         if (query.Branches.Any(branch => branch.First.Emits is not null))
         {
@@ -47,7 +56,7 @@ internal partial class QueryReader
         return query;
     }
 
-    protected override void Ends(string what)
+    protected override void RequirePullQuery(string what)
     {
         if (!_mayEnd)
         {
@@ -66,9 +75,8 @@ internal partial class QueryReader
         var branches = new List<QueryBranch> { Intersection(SetOperator.UnionAll) };
         while (Current.Is("UNION") || Current.Is("EXCEPT"))
         {
-            var isUnion = Current.Is("UNION");
-            var isDistinct = BeginNext(branches);
-            branches.Add(Intersection(!isUnion ? SetOperator.Except : !isDistinct && TryTake("ALL") ? SetOperator.UnionAll : SetOperator.Union));
+            var setOperator = ReadUnionOrExcept(branches);
+            branches.Add(Intersection(setOperator));
         }
 
         var limit = LastSelect(branches)?.Limit;
@@ -76,7 +84,7 @@ internal partial class QueryReader
         var orderBy = new List<Ordering>();
         if (TryTake("ORDER", "BY"))
         {
-            Ends("ORDER BY");
+            RequirePullQuery("ORDER BY");
             if (limit is not null)
             {
                 throw Wrong("ORDER BY stands before LIMIT");
@@ -85,17 +93,22 @@ internal partial class QueryReader
             orderBy = List(Ordering);
         }
 
-        while ((limit is null && TryTake("LIMIT")) || (offset is null && TryTake("OFFSET")))
+        // LIMIT and OFFSET may come in either order.
+        while (true)
         {
-            if (Before.Is("LIMIT"))
+            if (limit is null && TryTake("LIMIT"))
             {
                 limit = WholeNumber();
             }
-            else
+            else if (offset is null && TryTake("OFFSET"))
             {
-                Ends("OFFSET");
+                RequirePullQuery("OFFSET");
                 offset = WholeNumber();
                 TryTake("ROWS");
+            }
+            else
+            {
+                break;
             }
         }
 
@@ -107,6 +120,19 @@ internal partial class QueryReader
         return new QueryExpression(with, branches, orderBy, limit, offset);
     }
 
+    private SetOperator ReadUnionOrExcept(IReadOnlyList<QueryBranch> before)
+    {
+        var isUnion = Current.Is("UNION");
+        var isDistinct = BeginNext(before);
+        if (!isUnion)
+        {
+            return SetOperator.Except;
+        }
+
+        var keepsDuplicates = !isDistinct && TryTake("ALL");
+        return keepsDuplicates ? SetOperator.UnionAll : SetOperator.Union;
+    }
+
     private void CountSource()
     {
         if (_sources >= MaxSources)
@@ -114,22 +140,30 @@ internal partial class QueryReader
             throw Wrong($"a statement reads more than {MaxSources} streams, tables and queries");
         }
 
-        _sources = _sources + 1;
+        _sources++;
     }
 
     private (string Name, QueryExpression Query) NamedQuery()
     {
-        Ends("WITH");
+        RequirePullQuery("WITH");
         var name = Name("the name of a query");
         Expect("AS", "(");
-        var query = SubQuery();
+        var query = ReadSubQuery();
         Expect(")");
         return (name, query);
     }
 
     /// <summary>The last SELECT, which has consumed the LIMIT of the whole query; null if the query ends with a parenthesis.</summary>
-    private static Query? LastSelect(IReadOnlyList<QueryBranch> branches) =>
-        branches[^1] is { Nested.Branches: [.., { Operator: SetOperator.Intersect }] last } ? last[^1].Select : branches[^1].Select;
+    private static Query? LastSelect(IReadOnlyList<QueryBranch> branches)
+    {
+        var last = branches[^1];
+        if (last.Nested?.Branches is [.., { Operator: SetOperator.Intersect } lastOperand])
+        {
+            return lastOperand.Select;
+        }
+
+        return last.Select;
+    }
 
     /// <summary>INTERSECT binds more tightly than UNION and EXCEPT.</summary>
     private QueryBranch Intersection(SetOperator joinedBy)
@@ -141,14 +175,20 @@ internal partial class QueryReader
             branches.Add(Branch(SetOperator.Intersect));
         }
 
-        return branches.Count == 1 ? branches[0] : new QueryBranch(joinedBy, null, new QueryExpression([], branches, [], null, null));
+        if (branches.Count == 1)
+        {
+            return branches[0];
+        }
+
+        var intersection = new QueryExpression(With: [], branches, OrderBy: [], Limit: null, Offset: null);
+        return new QueryBranch(joinedBy, Select: null, intersection);
     }
 
     /// <summary>Reads the set operator that follows the given branches.</summary>
     /// <returns>Whether DISTINCT came with it.</returns>
     private bool BeginNext(IReadOnlyList<QueryBranch> before)
     {
-        Ends(Current.Text);
+        RequirePullQuery(Current.Text);
         if (LastSelect(before) is { Limit: not null })
         {
             throw Wrong($"LIMIT stands behind the last SELECT of {Current.Text}; one of a single SELECT needs parentheses around it");
@@ -165,7 +205,7 @@ internal partial class QueryReader
             return new QueryBranch(joinedBy, Query(), null);
         }
 
-        var nested = SubQuery();
+        var nested = ReadSubQuery();
         Expect(")");
         return new QueryBranch(joinedBy, null, nested);
     }
@@ -175,16 +215,35 @@ internal partial class QueryReader
         var value = Expression();
         var isDescending = TryTake("DESC");
         TryTake("ASC");
-        return new Ordering(value, isDescending, TryTake("NULLS", "FIRST") ? true : TryTake("NULLS", "LAST") ? false : null);
+        bool? nullsFirst = null;
+        if (TryTake("NULLS", "FIRST"))
+        {
+            nullsFirst = true;
+        }
+        else if (TryTake("NULLS", "LAST"))
+        {
+            nullsFirst = false;
+        }
+
+        return new Ordering(value, isDescending, nullsFirst);
     }
 
     private static bool IsSetOperator(Token token) => token.Is("UNION") || token.Is("INTERSECT") || token.Is("EXCEPT");
 
     /// <summary>Whether the next token is an alias for a source, and not a keyword that continues the query.</summary>
-    private bool IsOtherName => IsName
-        && !Current.Is("EMIT") && !Current.Is("PARTITION")
-        && !(IsSetOperator(Current) && (Peek().Is("SELECT") || Peek().Is("ALL") || Peek().Is("DISTINCT") || Peek().Is("(")))
-        && !(Current.Is("ORDER") && Peek().Is("BY"))
-        && !(Current.Is("CROSS") && Peek().Is("JOIN"))
-        && !(Current.Is("OFFSET") && Peek().Kind == TokenKind.Integer);
+    private bool IsOtherName => IsName && !IsAtUnreservedKeyword;
+
+    /// <summary>These words are not reserved, so most of them are keywords only before certain tokens.</summary>
+    private bool IsAtUnreservedKeyword => Current.Kind == TokenKind.Word && Current.Text switch
+    {
+        "EMIT" or "PARTITION" => true,
+        "UNION" or "INTERSECT" or "EXCEPT" => IsAnyOf(Peek(), "SELECT", "ALL", "DISTINCT", "("),
+        "ORDER" => Peek().Is("BY"),
+        "CROSS" => Peek().Is("JOIN"),
+        "OFFSET" => Peek().Kind == TokenKind.Integer,
+        _ => false,
+    };
+
+    private static bool IsAnyOf(Token token, params ReadOnlySpan<string> words) =>
+        token.Kind is TokenKind.Word or TokenKind.Symbol && words.Contains(token.Text);
 }

@@ -5,10 +5,13 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
 {
     protected Query Query()
     {
-        _sources = _mayEnd ? _sources : 0;
-        if (!_mayEnd && Current.Is("WITH"))
+        if (!_mayEnd)
         {
-            Ends("WITH");
+            _sources = 0;
+            if (Current.Is("WITH"))
+            {
+                RequirePullQuery("WITH");
+            }
         }
 
         Expect("SELECT");
@@ -20,7 +23,7 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
 
         if (isDistinct)
         {
-            Ends("SELECT DISTINCT");
+            RequirePullQuery("SELECT DISTINCT");
         }
 
         var items = List(Item);
@@ -49,9 +52,10 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
         }
 
         var limit = TryTake("LIMIT") ? WholeNumber() : (int?)null;
-        if (!_mayEnd && (Current.Is("ORDER") || IsSetOperator(Current) || Current.Is("OFFSET")))
+        var isAtPullOnlyClause = Current.Is("ORDER") || IsSetOperator(Current) || Current.Is("OFFSET");
+        if (!_mayEnd && isAtPullOnlyClause)
         {
-            Ends(Current.Text);
+            RequirePullQuery(Current.Text);
         }
 
         return new Query(items, from, joins, window, where, groupBy, partitionBy, having, emits, limit) { IsDistinct = isDistinct };
@@ -77,7 +81,8 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
             return new SelectItem(value, null, IsAll: true, null);
         }
 
-        var alias = TryTake("AS") || IsName ? Name("the name of a column") : null;
+        var hasAlias = TryTake("AS") || IsName;
+        var alias = hasAlias ? Name("the name of a column") : null;
         return new SelectItem(value, alias, IsAll: false, null);
     }
 
@@ -85,14 +90,20 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
     {
         CountSource();
         QueryExpression? query = null;
+        var name = "";
         if (TryTake("("))
         {
-            query = SubQuery();
+            query = ReadSubQuery();
             Expect(")");
         }
+        else
+        {
+            name = Name("the name of a stream or table");
+        }
 
-        var name = query is null ? Name("the name of a stream or table") : "";
-        return new SourceReference(name, TryTake("AS") || IsOtherName ? Name("another name") : null) { Query = query };
+        var hasAlias = TryTake("AS") || IsOtherName;
+        var alias = hasAlias ? Name("another name") : null;
+        return new SourceReference(name, alias) { Query = query };
     }
 
     /// <returns>Null where no join follows.</returns>
@@ -105,7 +116,7 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
 
         if (TryTake("CROSS", "JOIN"))
         {
-            Ends("CROSS JOIN");
+            RequirePullQuery("CROSS JOIN");
             return "CROSS";
         }
 
@@ -140,7 +151,8 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
             }
             else
             {
-                before = after = Duration();
+                before = Duration();
+                after = before;
             }
 
             grace = TryTake("GRACE", "PERIOD") ? Duration() : null;
@@ -165,7 +177,8 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
         {
             case "TUMBLING":
                 Expect("SIZE");
-                size = advance = Duration();
+                size = Duration();
+                advance = size;
                 break;
             case "HOPPING":
                 Expect("SIZE");
@@ -174,7 +187,8 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
                 advance = Duration();
                 break;
             case "SESSION":
-                size = advance = Duration();
+                size = Duration();
+                advance = size;
                 break;
             default:
                 throw Wrong($"expected TUMBLING, HOPPING or SESSION, and found '{kind}'");
@@ -211,13 +225,21 @@ internal partial class QueryReader(string text, IReadOnlyDictionary<string, SqlT
         var depth = 0;
         do
         {
-            depth += Peek(ahead).Is("(") ? 1 : Peek(ahead).Is(")") ? -1 : 0;
+            if (Peek(ahead).Is("("))
+            {
+                depth++;
+            }
+            else if (Peek(ahead).Is(")"))
+            {
+                depth--;
+            }
+
             ahead++;
         }
         while (depth > 0 && Peek(ahead).Kind != TokenKind.End);
         var next = Peek(ahead);
-        return next.Kind == TokenKind.End || next.Is(";") || next.Is("HAVING") || next.Is("EMIT") || next.Is("LIMIT") || next.Is("PARTITION")
-            || next.Is("GROUP")
-            || next.Is(")") || next.Is("ORDER") || IsSetOperator(next) || next.Is("OFFSET");
+        return next.Kind == TokenKind.End
+            || IsSetOperator(next)
+            || IsAnyOf(next, ";", ")", "HAVING", "EMIT", "LIMIT", "PARTITION", "GROUP", "ORDER", "OFFSET");
     }
 }

@@ -15,28 +15,36 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
         "WITH", "WITHIN",
     ];
 
-    /// <summary>The error at the current token. If the token belongs to SQL that is missing, the error says that instead.</summary>
+    /// <summary>The error at the current token. If the token belongs to unsupported SQL, the error says that instead.</summary>
     protected override SqlException Wrong(string problem) => Rejected(UnsupportedSql.At(Tokens, At) ?? $"{problem}.");
 
-    protected SqlException Rejected(string sentences, string? state = null)
+    protected SqlException Rejected(string message, string? state = null)
     {
         var (line, column) = Lexer.PlaceOf(Text, Current.Start);
-        return new SqlException($"line {line}, column {column}: {sentences}") { State = state, Position = Current.Start + 1 };
+        return new SqlException($"line {line}, column {column}: {message}") { State = state, Position = Current.Start + 1 };
     }
 
     protected string Name(string what = "a name")
     {
-        if (Current.Kind == TokenKind.QuotedName || (Current.Kind == TokenKind.Word && !Reserved.Contains(Current.Text)))
+        if (IsName)
         {
             return Take().Text;
         }
 
-        throw Current.Kind == TokenKind.Word && UnsupportedSql.At(Tokens, At) is null
-            ? Rejected($"{Current} is a word of the language; as {what} it needs back-ticks.", SqlError.ReservedName)
-            : Wrong($"expected {what}, and found {Current}");
+        if (Current.Kind == TokenKind.Word && UnsupportedSql.At(Tokens, At) is null)
+        {
+            throw Rejected($"{Current} is a word of the language; as {what} it needs back-ticks.", SqlError.ReservedName);
+        }
+
+        throw Wrong($"expected {what}, and found {Current}");
     }
 
-    protected bool IsName => Current.Kind == TokenKind.QuotedName || (Current.Kind == TokenKind.Word && !Reserved.Contains(Current.Text));
+    protected bool IsName => Current.Kind switch
+    {
+        TokenKind.QuotedName => true,
+        TokenKind.Word => !Reserved.Contains(Current.Text),
+        _ => false,
+    };
 
     protected int WholeNumber()
     {
@@ -84,13 +92,14 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
     protected object? LiteralValue()
     {
         var isNegative = TryTake("-");
+        var sign = isNegative ? "-" : "";
         var token = Take();
         return token.Kind switch
         {
             TokenKind.Text when !isNegative => token.Text,
-            TokenKind.Integer => long.Parse((isNegative ? "-" : "") + token.Text, CultureInfo.InvariantCulture),
-            TokenKind.Decimal => decimal.Parse((isNegative ? "-" : "") + token.Text, CultureInfo.InvariantCulture),
-            TokenKind.Double => double.Parse((isNegative ? "-" : "") + token.Text, CultureInfo.InvariantCulture),
+            TokenKind.Integer => long.Parse(sign + token.Text, CultureInfo.InvariantCulture),
+            TokenKind.Decimal => decimal.Parse(sign + token.Text, CultureInfo.InvariantCulture),
+            TokenKind.Double => double.Parse(sign + token.Text, CultureInfo.InvariantCulture),
             _ when token.Is("TRUE") => true,
             _ when token.Is("FALSE") => false,
             _ when token.Is("NULL") => null,
@@ -102,13 +111,13 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
     {
         var properties = new Dictionary<string, object?>(StringComparer.OrdinalIgnoreCase);
         Expect("(");
-        List<object?>(() =>
+        do
         {
             var name = Current.Kind == TokenKind.Text ? Take().Text : Name("the name of a property");
             Expect("=");
             properties[name] = LiteralValue();
-            return null;
-        });
+        }
+        while (TryTake(","));
         Expect(")");
         return properties;
     }
@@ -146,21 +155,31 @@ internal class Reader(string text, IReadOnlyDictionary<string, SqlType> types) :
 
                 return new DecimalType(precision, scale);
             default:
-                var type = name.Kind == TokenKind.Word ? SqlType.Find(name.Text) : null;
-                type ??= types.GetValueOrDefault(name.Text)
-                    ?? throw new SqlException($"There is no type {name.Text}.{UnsupportedSql.ForType(name.Text)}");
-                if (type == SqlType.String && TryTake("("))
-                {
-                    // The length is ignored.
-                    if (!TryTake("STRING"))
-                    {
-                        WholeNumber();
-                    }
-
-                    Expect(")");
-                }
-
-                return type;
+                return ReadNamedType(name);
         }
+    }
+
+    /// <summary>Resolves a built-in or user-defined type whose name was already read.</summary>
+    private SqlType ReadNamedType(Token name)
+    {
+        var builtIn = name.Kind == TokenKind.Word ? SqlType.Find(name.Text) : null;
+        var type = builtIn ?? types.GetValueOrDefault(name.Text);
+        if (type is null)
+        {
+            throw new SqlException($"There is no type {name.Text}.{UnsupportedSql.ForType(name.Text)}");
+        }
+
+        if (type == SqlType.String && TryTake("("))
+        {
+            // The length is ignored.
+            if (!TryTake("STRING"))
+            {
+                WholeNumber();
+            }
+
+            Expect(")");
+        }
+
+        return type;
     }
 }

@@ -15,7 +15,7 @@ internal enum ColumnKind
     Header,
 }
 
-/// <param name="Header">The header whose value the column has.</param>
+/// <param name="Header">The header whose value the column has. For a key column: PRIMARY, or null for a plain KEY.</param>
 internal sealed record ColumnDefinition(string Name, SqlType Type, ColumnKind Kind, string? Header);
 
 internal sealed record CreateSource(
@@ -70,6 +70,7 @@ internal sealed record SelectItem(Expression? Value, string? Alias, bool IsAll, 
 
 internal sealed record SourceReference(string Name, string? Alias)
 {
+    /// <summary>The name by which the query refers to the source.</summary>
     public string Known => Alias ?? Name;
 
     /// <summary>A subquery in place of a stream or table.</summary>

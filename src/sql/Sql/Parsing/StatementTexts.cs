@@ -6,6 +6,8 @@ namespace Milena.Sql.Parsing;
 /// <summary>Preprocesses SQL text: splits it into statements, and substitutes variables of the form <c>${name}</c>.</summary>
 internal static partial class StatementTexts
 {
+    private const int MaxName = 260;
+
     /// <summary>
     /// Splits a text at its semicolons. Statements are parsed one by one, because each may need what earlier ones define. Each keeps its semicolon
     /// and the comments before it.
@@ -16,11 +18,11 @@ internal static partial class StatementTexts
         var statements = new List<string>();
         var start = 0;
         var hasContent = false;
-        for (var at = 0; at < text.Length;)
+        for (var position = 0; position < text.Length;)
         {
-            var end = EndOfPart(text, at);
-            hasContent |= !char.IsWhiteSpace(text[at]) && text[at] != ';' && !IsComment(text, at);
-            if (text[at] == ';')
+            var end = EndOfPart(text, position);
+            hasContent |= !char.IsWhiteSpace(text[position]) && text[position] != ';' && !IsComment(text, position);
+            if (text[position] == ';')
             {
                 if (hasContent)
                 {
@@ -32,7 +34,7 @@ internal static partial class StatementTexts
                 hasContent = false;
             }
 
-            at = end;
+            position = end;
         }
 
         if (hasContent)
@@ -55,77 +57,103 @@ internal static partial class StatementTexts
             return text;
         }
 
-        var result = new StringBuilder(Reserved(text).Length);
-        for (var at = 0; at < text.Length;)
+        Reserved(text);
+        var result = new StringBuilder(text.Length);
+        for (var position = 0; position < text.Length;)
         {
-            var end = EndOfPart(text, at);
-            if (text[at] is '\'' or '"' or '`')
+            var end = EndOfPart(text, position);
+            if (text[position] is '\'' or '"' or '`')
             {
-                var quote = text[at].ToString();
-                result.Append(
-                    Variable()
-                        .Replace(
-                            text[at..end],
-                            match => variables.TryGetValue(match.Groups[1].Value, out var value)
-                                ? Reserved(value).Replace(quote, quote + quote, StringComparison.Ordinal)
-                                : match.Value));
+                result.Append(SubstituteInQuotes(text[position..end], variables));
             }
-            else if (text[at] == '$' && Variable().Match(text, at, Math.Min(text.Length - at, MaxName)) is { Success: true } match
-                && match.Index == at)
+            else if (MatchVariableAt(text, position) is { } match)
             {
-                result.Append(Reserved(TokenOf(match.Groups[1].Value, variables)));
-                end = at + match.Length;
+                var value = TokenOf(match.Groups[1].Value, variables);
+                Reserved(value);
+                result.Append(value);
+                end = position + match.Length;
             }
             else
             {
-                result.Append(text, at, end - at);
+                result.Append(text, position, end - position);
             }
 
-            at = end;
+            position = end;
         }
 
         return result.ToString();
     }
 
-    private const int MaxName = 260;
+    private static string SubstituteInQuotes(string quoted, IReadOnlyDictionary<string, string> variables)
+    {
+        var quote = quoted[0].ToString();
+        return Variable().Replace(quoted, match =>
+        {
+            if (!variables.TryGetValue(match.Groups[1].Value, out var value))
+            {
+                return match.Value;
+            }
+
+            Reserved(value);
+            return value.Replace(quote, quote + quote, StringComparison.Ordinal);
+        });
+    }
+
+    private static Match? MatchVariableAt(string text, int position)
+    {
+        if (text[position] != '$')
+        {
+            return null;
+        }
+
+        var match = Variable().Match(text, position, Math.Min(text.Length - position, MaxName));
+        return match.Success && match.Index == position ? match : null;
+    }
 
     /// <summary>Reserves the copies of a part of the result. A variable can be used any number of times.</summary>
-    private static string Reserved(string part)
-    {
-        StatementBudget.Step(4 * Sizes.Of(part));
-        return part;
-    }
+    private static void Reserved(string part) => StatementBudget.Step(4 * Sizes.Of(part));
 
     /// <summary>
     /// The value of a variable outside quotes. It must be a single name, string, number or word, so that a variable cannot inject clauses.
     /// </summary>
-    private static string TokenOf(string name, IReadOnlyDictionary<string, string> variables) =>
-        !variables.TryGetValue(name, out var value) ? throw new SqlException($"There is no variable {name}. DEFINE {name} = '…' makes one.")
-        : SingleToken().IsMatch(value) ? value
-        : throw new SqlException($"The variable {name} cannot stand here, as its value is no name, number or text in quotes. Got: '{value}'");
+    private static string TokenOf(string name, IReadOnlyDictionary<string, string> variables)
+    {
+        if (!variables.TryGetValue(name, out var value))
+        {
+            throw new SqlException($"There is no variable {name}. DEFINE {name} = '…' makes one.");
+        }
+
+        if (!SingleToken().IsMatch(value))
+        {
+            throw new SqlException(
+                $"The variable {name} cannot stand here, as its value is no name, number or text in quotes. Got: '{value}'");
+        }
+
+        return value;
+    }
 
     /// <summary>The end of the comment or quoted text that starts here; otherwise the position after this character.</summary>
-    private static int EndOfPart(string text, int at)
+    private static int EndOfPart(string text, int position)
     {
-        if (text[at] is '\'' or '"' or '`')
+        if (text[position] is '\'' or '"' or '`')
         {
             // A doubled quote is treated as two adjacent strings, which has the same effect.
-            var end = text.IndexOf(text[at], at + 1);
+            var end = text.IndexOf(text[position], position + 1);
             return end < 0 ? text.Length : end + 1;
         }
 
-        if (IsComment(text, at))
+        if (IsComment(text, position))
         {
-            var close = text[at] == '-' ? "\n" : "*/";
-            var end = text.IndexOf(close, at + 2, StringComparison.Ordinal);
+            var close = text[position] == '-' ? "\n" : "*/";
+            var end = text.IndexOf(close, position + 2, StringComparison.Ordinal);
             return end < 0 ? text.Length : end + close.Length;
         }
 
-        return at + 1;
+        return position + 1;
     }
 
-    private static bool IsComment(string text, int at) =>
-        at + 1 < text.Length && ((text[at] == '-' && text[at + 1] == '-') || (text[at] == '/' && text[at + 1] == '*'));
+    private static bool IsComment(string text, int position) =>
+        text.AsSpan(position) is ['-', '-', ..] or ['/', '*', ..];
 
     [GeneratedRegex(@"\$\{([A-Za-z_][A-Za-z0-9_@]{0,255})\}")]
     private static partial Regex Variable();

@@ -31,7 +31,6 @@ internal readonly record struct Token(TokenKind Kind, string Text, int Start, in
     public override string ToString() => Kind switch
     {
         TokenKind.End => "the end",
-        TokenKind.Text => $"'{Text}'",
         _ => $"'{Text}'",
     };
 }

@@ -8,6 +8,7 @@ internal abstract class TokenReader(string text, List<Token> tokens)
 
     private int _depth;
 
+    /// <summary>The index of the current token.</summary>
     protected int At { get; set; }
 
     protected string Text => text;
@@ -77,7 +78,8 @@ internal abstract class TokenReader(string text, List<Token> tokens)
     /// <summary>Reads a construct that can be nested, and limits the depth.</summary>
     protected T Nested<T>(Func<T> read)
     {
-        if (++_depth > MaxDepth)
+        _depth++;
+        if (_depth > MaxDepth)
         {
             throw Wrong($"more than {MaxDepth} expressions are within each other");
         }

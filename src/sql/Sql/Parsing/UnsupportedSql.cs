@@ -19,7 +19,7 @@ internal static class UnsupportedSql
     private const string Now = "FROM_UNIXTIME(UNIX_TIMESTAMP())";
     private const string Subtotals = Totals + " UNION ALL SELECT 'all', SUM(amount) FROM orders";
 
-    /// <summary>The first that fits is taken.</summary>
+    /// <summary>The first construct that matches wins.</summary>
     private static readonly Construct[] Constructs =
     [
         new("OVER", ["ROW_NUMBER|RANK|DENSE_RANK ( ) OVER *", "QUALIFY *"],
@@ -128,16 +128,25 @@ internal static class UnsupportedSql
     /// <summary>Finds the construct that a statement has failed in.</summary>
     /// <param name="failed">The index of the token that the parser could not take.</param>
     /// <returns>Null if the statement has another mistake.</returns>
-    public static string? At(IReadOnlyList<Token> tokens, int failed) =>
-        Constructs.FirstOrDefault(construct => construct.Patterns.Any(pattern => Covers(pattern.Split(' '), tokens, failed))) is { } found
-            ? $"{found.Name} is not supported.{Advice(found.Hint, found.Example)}"
-            : null;
+    public static string? At(IReadOnlyList<Token> tokens, int failed)
+    {
+        foreach (var construct in Constructs)
+        {
+            if (construct.Patterns.Any(pattern => Covers(ParsePattern(pattern), tokens, failed)))
+            {
+                return $"{construct.Name} is not supported.{Advice(construct.Hint, construct.Example)}";
+            }
+        }
+
+        return null;
+    }
 
     /// <summary>Whether one of the constructs begins anywhere among the tokens.</summary>
-    public static bool IsIn(IReadOnlyList<Token> tokens) => Constructs.SelectMany(construct => construct.Patterns)
-        .Select(pattern => pattern.Split(' ').Select(part => part.Split('|')).ToList())
-        .Any(pattern => Enumerable.Range(0, Math.Max(0, tokens.Count - pattern.Count + 1))
-            .Any(start => pattern.Index().All(part => part.Item.Any(choice => Fits(choice, tokens[start + part.Index])))));
+    public static bool IsIn(IReadOnlyList<Token> tokens)
+    {
+        var patterns = Constructs.SelectMany(construct => construct.Patterns).Select(ParsePattern);
+        return patterns.Any(pattern => Enumerable.Range(0, tokens.Count).Any(start => MatchesAt(pattern, tokens, start)));
+    }
 
     /// <returns>Sentences to append to a rejection; null if the name is not known from other databases.</returns>
     public static string? ForFunction(string name) => Functions.GetValueOrDefault(name);
@@ -148,7 +157,7 @@ internal static class UnsupportedSql
     /// <inheritdoc cref="ForFunction"/>
     public static string? ForType(string name) => Types.GetValueOrDefault(name);
 
-    /// <summary>Advice for a clause of pull queries that stands in a query without an end.</summary>
+    /// <summary>Advice for a clause of pull queries that is used in a push query or a persistent query.</summary>
     public static string ForEndlessQuery(string clause) => clause switch
     {
         "UNION" => Advice("Let several queries write to one stream.", $"{Inner}; INSERT INTO large SELECT * FROM orders WHERE amount < 0"),
@@ -161,15 +170,51 @@ internal static class UnsupportedSql
     };
 
     /// <summary>No full stop follows the example, so that users can copy it.</summary>
-    private static string Advice(string hint, string example) => $"{(hint.Length > 0 ? " " : "")}{hint} Write, for example: {example}";
+    private static string Advice(string hint, string example)
+    {
+        var separator = hint.Length > 0 ? " " : "";
+        return $"{separator}{hint} Write, for example: {example}";
+    }
 
-    private static Dictionary<string, string> ByName(params (string Names, string Hint, string Example)[] rows) =>
-        rows.SelectMany(row => row.Names.Split(' ').Select(name => KeyValuePair.Create(name, Advice(row.Hint, row.Example)))).ToDictionary();
+    private static Dictionary<string, string> ByName(params (string Names, string Hint, string Example)[] rows)
+    {
+        var adviceByName = new Dictionary<string, string>();
+        foreach (var (names, hint, example) in rows)
+        {
+            foreach (var name in names.Split(' '))
+            {
+                adviceByName.Add(name, Advice(hint, example));
+            }
+        }
 
-    private static bool Covers(string[] pattern, IReadOnlyList<Token> tokens, int failed) =>
-        Enumerable.Range(failed - pattern.Length + 1, pattern.Length)
-            .Where(start => start >= 0 && start + pattern.Length <= tokens.Count)
-            .Any(start => pattern.Index().All(part => part.Item.Split('|').Any(choice => Fits(choice, tokens[start + part.Index]))));
+        return adviceByName;
+    }
+
+    /// <returns>The choices for each token of the pattern.</returns>
+    private static string[][] ParsePattern(string pattern) => Array.ConvertAll(pattern.Split(' '), part => part.Split('|'));
+
+    /// <summary>Whether the pattern matches a run of tokens that includes the failed one.</summary>
+    private static bool Covers(string[][] pattern, IReadOnlyList<Token> tokens, int failed) =>
+        Enumerable.Range(failed - pattern.Length + 1, pattern.Length).Any(start => MatchesAt(pattern, tokens, start));
+
+    private static bool MatchesAt(string[][] pattern, IReadOnlyList<Token> tokens, int start)
+    {
+        if (start < 0 || start + pattern.Length > tokens.Count)
+        {
+            return false;
+        }
+
+        for (var i = 0; i < pattern.Length; i++)
+        {
+            var token = tokens[start + i];
+            if (!pattern[i].Any(choice => Fits(choice, token)))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
 
     private static bool Fits(string choice, Token token) => choice switch
     {

@@ -32,10 +32,20 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
         var hasViews = false;
         foreach (var part in parts)
         {
-            var classic = TryParse(part, out var own);
-            // The first error has the position in the whole text.
-            statements.AddRange(classic ?? [Read(part, own!) ?? throw (hasViews ? own! : error!)]);
-            hasViews |= classic is null;
+            if (TryParse(part, out var partError) is { } ksqlStatements)
+            {
+                statements.AddRange(ksqlStatements);
+                continue;
+            }
+
+            if (Read(part, partError!) is not { } viewStatement)
+            {
+                // The first error has the position in the whole text.
+                throw hasViews ? partError! : error!;
+            }
+
+            statements.Add(viewStatement);
+            hasViews = true;
         }
 
         if (!hasViews)
@@ -48,12 +58,23 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
 
     /// <summary>The same statement for the view planner.</summary>
     /// <exception cref="SqlException">It has OR REPLACE.</exception>
-    public static CreateView Convert(CreateAs create) =>
-        ViewOf(create, new ViewQuery(Cut(create.Text, EndOfHead(create.Text)).Query.Trim(), IsPostgres: false), create.Text);
+    public static CreateView Convert(CreateAs create)
+    {
+        var (query, _) = Cut(create.Text, EndOfHead(create.Text));
+        return ViewOf(create, new ViewQuery(query.Trim(), IsPostgres: false), create.Text);
+    }
 
     /// <summary>The same push query for the view planner.</summary>
-    public static Select Convert(Select push) =>
-        push.View is not null ? push : push with { View = new ViewQuery(Cut(push.Text, 0).Query.Trim(), IsPostgres: false) };
+    public static Select Convert(Select push)
+    {
+        if (push.View is not null)
+        {
+            return push;
+        }
+
+        var (query, _) = Cut(push.Text, 0);
+        return push with { View = new ViewQuery(query.Trim(), IsPostgres: false) };
+    }
 
     private static CreateView ViewOf(CreateAs head, ViewQuery query, string text)
     {
@@ -72,7 +93,23 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
     private static int EndOfHead(string text)
     {
         var depth = 0;
-        return Lexer.Scan(text).FirstOrDefault(token => (depth += token.Is("(") ? 1 : token.Is(")") ? -1 : 0) == 0 && token.Is("AS")).End;
+        foreach (var token in Lexer.Scan(text))
+        {
+            if (token.Is("("))
+            {
+                depth++;
+            }
+            else if (token.Is(")"))
+            {
+                depth--;
+            }
+            else if (depth == 0 && token.Is("AS"))
+            {
+                return token.End;
+            }
+        }
+
+        return 0;
     }
 
     /// <summary>The query between a statement's head and its EMIT. Blanks replace the head, so that errors have their positions.</summary>
@@ -107,50 +144,74 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
     }
 
     /// <param name="error">Why <see cref="Parser"/> has refused the statement.</param>
-    /// <returns>Null if that error stands.</returns>
+    /// <returns>Null if the caller should report that error.</returns>
     private Statement? Read(string text, SqlException error)
     {
         StatementBudget.Step(4 * Sizes.Of(text));
         var code = Comments.Sql.Blank(text).TrimEnd().TrimEnd(';').TrimEnd();
         var start = Start().Match(code);
-        var own = text[start.Groups["start"].Index..code.Length];
+        var statementText = text[start.Groups["start"].Index..code.Length];
         if (start.Groups["explain"] is { Success: true } explain)
         {
-            return Read(Blanked(text, explain.Index + explain.Length), error) is { } explained ? new Explain(null, explained) { Text = own } : null;
+            var explained = Read(Blanked(text, explain.Index + explain.Length), error);
+            return explained is null ? null : new Explain(null, explained) { Text = statementText };
         }
 
-        return start.Groups["view"].Success ? postgres?.ReadStatement(text)
-            : start.Groups["create"].Success ? ReadCreate(text, own, error)
-            : start.Groups["select"].Success ? ReadPush(text, own, error)
-            : null;
+        if (start.Groups["view"].Success)
+        {
+            return postgres?.ReadStatement(text);
+        }
+
+        if (start.Groups["create"].Success)
+        {
+            return ReadCreate(text, statementText, error);
+        }
+
+        return start.Groups["select"].Success ? ReadPush(text, statementText, error) : null;
     }
 
-    private CreateView? ReadCreate(string text, string own, SqlException error)
+    private CreateView? ReadCreate(string text, string statementText, SqlException error)
     {
         var end = EndOfHead(text);
+        // A placeholder query lets ksqlDB's parser read the head alone.
         if (TryParse($"{text[..end]} SELECT * FROM t", out _) is not [CreateAs head])
         {
             return null;
         }
 
         var (query, emit) = Cut(text, end);
-        return ReadQuery(query, emit, error) is not { } view ? null
-            : emit.Groups["limit"].Success ? throw new SqlException("The query of CREATE … AS has no end, so it takes no LIMIT behind EMIT CHANGES.")
-            : ViewOf(head, view, own);
+        if (ReadQuery(query, emit, error) is not { } view)
+        {
+            return null;
+        }
+
+        if (emit.Groups["limit"].Success)
+        {
+            throw new SqlException("The query of CREATE … AS has no end, so it takes no LIMIT behind EMIT CHANGES.");
+        }
+
+        return ViewOf(head, view, statementText);
     }
 
-    private Select? ReadPush(string text, string own, SqlException error)
+    private Select? ReadPush(string text, string statementText, SqlException error)
     {
         var (query, emit) = Cut(text, 0);
-        var limit = emit.Groups["limit"] is { Success: true } count ? int.Parse(count.ValueSpan, CultureInfo.InvariantCulture) : (int?)null;
-        return emit.Success && ReadQuery(query, emit, error) is { } view
-            ? new Select(QueryPlanner.Everything with { Emits = "CHANGES", Limit = limit }) { View = view, Text = own }
-            : null;
+        if (!emit.Success || ReadQuery(query, emit, error) is not { } view)
+        {
+            return null;
+        }
+
+        var limitGroup = emit.Groups["limit"];
+        int? limit = limitGroup.Success ? int.Parse(limitGroup.ValueSpan, CultureInfo.InvariantCulture) : null;
+        var placeholder = QueryPlanner.Everything with { Emits = "CHANGES", Limit = limit };
+        return new Select(placeholder) { View = view, Text = statementText };
     }
 
     private ViewQuery? ReadQuery(string text, Match emit, SqlException error)
     {
-        var query = (TryParse(text, out var pullError) is [Select select] ? select.Expression : null) ?? ReadPostgres(text, pullError);
+        var statements = TryParse(text, out var pullError);
+        var pullQuery = statements is [Select select] ? select.Expression : null;
+        var query = pullQuery ?? ReadPostgres(text, pullError);
         if (query is null)
         {
             // The first error may only say that a persistent query has no such clause, and hide the mistake behind it.
@@ -162,8 +223,7 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
             return null;
         }
 
-        // These are plain mistakes. In the last, PostgreSQL's dialect has taken EMIT without CHANGES for an alias.
-        if (query is { With: [], OrderBy: [], Branches: [{ Nested.Branches.Count: 1 } or { Select.From: { IsNone: true } or { Alias: "emit" } }] })
+        if (IsKsqlMistake(query))
         {
             return null;
         }
@@ -180,16 +240,45 @@ internal sealed partial class ViewRouter(IReadOnlyDictionary<string, SqlType> ty
             return null;
         }
 
-        return emit.Groups["final"].Success ? throw new SqlException("EMIT FINAL works only with one SELECT that has WINDOW and GROUP BY.")
-            : !hasLimit && query.OrderBy.Count > 0 && query.Branches[0].First.DistinctOn.Count == 0 ? throw UnsupportedSql.OrderWithoutLimit()
-            : new ViewQuery(text.Trim(), IsPostgres: pullError is not null);
+        if (emit.Groups["final"].Success)
+        {
+            throw new SqlException("EMIT FINAL works only with one SELECT that has WINDOW and GROUP BY.");
+        }
+
+        if (!hasLimit && query.OrderBy.Count > 0 && query.Branches[0].First.DistinctOn.Count == 0)
+        {
+            throw UnsupportedSql.OrderWithoutLimit();
+        }
+
+        return new ViewQuery(text.Trim(), IsPostgres: pullError is not null);
+    }
+
+    /// <summary>Whether the query is a mistake in ksqlDB's dialect rather than syntax for the view planner.</summary>
+    private static bool IsKsqlMistake(QueryExpression query)
+    {
+        if (query is not { With: [], OrderBy: [], Branches: [var branch] })
+        {
+            return false;
+        }
+
+        var isParenthesized = branch is { Nested.Branches.Count: 1 };
+        var lacksFrom = branch is { Select.From.IsNone: true };
+        // PostgreSQL's dialect takes EMIT without CHANGES for an alias.
+        var hasIncompleteEmit = branch is { Select.From.Alias: "emit" };
+        return isParenthesized || lacksFrom || hasIncompleteEmit;
     }
 
     /// <returns>Null if the error in ksqlDB's dialect is the more helpful one.</returns>
     private QueryExpression? ReadPostgres(string text, SqlException? error)
     {
+        if (error is null)
+        {
+            return null;
+        }
+
         // A reserved word or a large number alone is a mistake in ksqlDB's dialect, and no reason to give the query other rules.
-        if (error is null || (error.State is SqlError.ReservedName or SqlError.NumericValueOutOfRange && !UnsupportedSql.IsIn(Lexer.Read(text))))
+        var isInvalidToken = error.State is SqlError.ReservedName or SqlError.NumericValueOutOfRange;
+        if (isInvalidToken && !UnsupportedSql.IsIn(Lexer.Read(text)))
         {
             return null;
         }

@@ -8,13 +8,13 @@ internal abstract class Accumulator
     /// <summary>Whether merging takes constant time, and gives exactly the result of adding the rows one by one.</summary>
     public virtual bool IsAssociative => false;
 
-    /// <param name="arguments">The caller uses the array again.</param>
-    /// <param name="held">Counts what the state keeps.</param>
+    /// <param name="arguments">The caller reuses the array.</param>
+    /// <param name="held">Accounts for the memory that the state retains.</param>
     public abstract void Add(object?[] arguments, Run.Holding held);
 
     /// <summary>Adds several rows to a count, sum or average of exact numbers.</summary>
-    /// <param name="sum">Of their values, without the point. For a count, each row has the value 1.</param>
-    /// <param name="scale">The digits behind the point of a decimal sum.</param>
+    /// <param name="sum">The unscaled sum of their values. For a count, each row has the value 1.</param>
+    /// <param name="scale">The scale of a decimal sum.</param>
     /// <param name="count">How many rows there are; at least one. None has a null argument.</param>
     public virtual void AddSum(Int128 sum, int scale, long count) => throw new NotSupportedException($"{GetType().Name} is no sum.");
 
@@ -32,7 +32,13 @@ internal sealed class CountAccumulator : Accumulator
 
     public override bool IsAssociative => true;
 
-    public override void Add(object?[] arguments, Run.Holding held) => _count += arguments is [null] ? 0 : 1;
+    public override void Add(object?[] arguments, Run.Holding held)
+    {
+        if (arguments is not [null])
+        {
+            _count++;
+        }
+    }
 
     public override void AddSum(Int128 sum, int scale, long count) => _count += count;
 
@@ -54,21 +60,22 @@ internal sealed class IntegerSum(Func<Int128, long, object?> finish) : Accumulat
     {
         if (arguments[0] is { } value)
         {
-            _sum += value is int small ? small : (long)value;
+            _sum += value is int integer ? integer : (long)value;
             _count++;
         }
     }
 
     public override void AddSum(Int128 sum, int scale, long count)
     {
-        _sum = _sum + sum;
-        _count = _count + count;
+        _sum += sum;
+        _count += count;
     }
 
     public override void Merge(Accumulator later)
     {
-        _sum = _sum + ((IntegerSum)later)._sum;
-        _count = _count + ((IntegerSum)later)._count;
+        var other = (IntegerSum)later;
+        _sum += other._sum;
+        _count += other._count;
     }
 
     public override object? Result() => _count == 0 ? null : finish(_sum, _count);
@@ -87,30 +94,34 @@ internal sealed class FoldAccumulator(Func<object, object, object> combine, Func
     public override void Add(object?[] arguments, Run.Holding held)
     {
         var before = _value;
-        Add(arguments[0], 1);
+        FoldValue(arguments[0], 1);
         if (!ReferenceEquals(before, _value))
         {
             held.Grow(Sizes.Of(_value) - Sizes.Of(before));
         }
     }
 
-    public override void AddSum(Int128 sum, int scale, long count) => Add(Decimals.Of(sum, scale), count);
+    public override void AddSum(Int128 sum, int scale, long count) => FoldValue(Decimals.Of(sum, scale), count);
 
-    public override void Merge(Accumulator later) => Add(((FoldAccumulator)later)._value, ((FoldAccumulator)later)._count);
+    public override void Merge(Accumulator later)
+    {
+        var other = (FoldAccumulator)later;
+        FoldValue(other._value, other._count);
+    }
 
     public override object? Result() => _value is null || finish is null ? _value : finish(_value, _count);
 
-    private void Add(object? value, long count)
+    private void FoldValue(object? value, long count)
     {
         if (value is not null)
         {
             _value = _value is null ? value : combine(_value, value);
-            _count = _count + count;
+            _count += count;
         }
     }
 }
 
-/// <summary>Keeps the arguments of all rows, or the different ones, in the order in which they came.</summary>
+/// <summary>Keeps the arguments of all rows, or the distinct ones, in arrival order.</summary>
 internal sealed class ListAccumulator(bool isDistinct, Func<IReadOnlyCollection<object?[]>, object?> finish) : Accumulator
 {
     // A set without removals keeps its insertion order.
@@ -155,7 +166,8 @@ internal sealed class StreamAggregate(Aggregate aggregate) : Accumulator
             throw new SqlException(e.Message, e);
         }
 
-        // Measuring takes as long as the state is large, so half of its size is reserved ahead, and it is measured when that may be used up.
+        // Measuring takes time proportional to the state's size. So 1.5 times the size is reserved, and the state is
+        // measured again only when the added arguments may have used up that headroom.
         _addedBytes += Sizes.Of(arguments);
         if (_addedBytes > _bytes / 3)
         {
@@ -167,7 +179,11 @@ internal sealed class StreamAggregate(Aggregate aggregate) : Accumulator
     }
 
     /// <remarks>These sums wrap around.</remarks>
-    public override void AddSum(Int128 sum, int scale, long count) => _state = aggregate.Merge(_state, _state is int ? (object)(int)sum : (long)sum);
+    public override void AddSum(Int128 sum, int scale, long count)
+    {
+        var partialState = _state is int ? (object)(int)sum : (long)sum;
+        _state = aggregate.Merge(_state, partialState);
+    }
 
     public override void Merge(Accumulator later) => _state = aggregate.Merge(_state, ((StreamAggregate)later)._state);
 

@@ -23,9 +23,14 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
         }
 
         var compiler = functions.CreateCompiler(scope);
-        var plain = functions.Dialect.FindAggregate(call, scope, functions) ?? OfStreams(call, compiler, functions);
-        var whole = call.IsDistinct || call is { OrderBy.Count: > 0, IsWithinGroup: false } ? plain.Deferred(call, scope, functions, run) : plain;
-        return whole with { Filter = call.Filter is null ? null : compiler.Condition(call.Filter) };
+        var aggregation = functions.Dialect.FindAggregate(call, scope, functions) ?? OfStreams(call, compiler, functions);
+        if (call.IsDistinct || call is { OrderBy.Count: > 0, IsWithinGroup: false })
+        {
+            aggregation = aggregation.Deferred(call, scope, functions, run);
+        }
+
+        var filter = call.Filter is null ? null : compiler.Condition(call.Filter);
+        return aggregation with { Filter = filter };
     }
 
     /// <param name="arguments">Space for the values of <see cref="Arguments"/>.</param>
@@ -45,8 +50,9 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
         var arguments = call.Arguments.Select(compiler.Compile).ToArray();
         var aggregate = functions.FindAggregate(call, arguments);
 
-        // The others depend on the order of all rows, or merge only as well as session windows need it.
-        var merges = call.Name is "COUNT" or "SUM" or "MIN" or "MAX" && (aggregate.Result == SqlType.Integer || aggregate.Result == SqlType.Bigint);
+        // Other functions depend on the order of all rows, or merge only as exactly as session windows need.
+        var hasIntegerResult = aggregate.Result == SqlType.Integer || aggregate.Result == SqlType.Bigint;
+        var merges = hasIntegerResult && call.Name is "COUNT" or "SUM" or "MIN" or "MAX";
         return new Aggregation(aggregate.Result, arguments, () => new StreamAggregate(aggregate)) { Merges = merges };
     }
 
@@ -55,34 +61,44 @@ internal sealed record Aggregation(SqlType Result, Compiled[] Arguments, Func<Ac
     {
         var compiler = functions.CreateCompiler(scope);
         var dialect = functions.Dialect;
-        var texts = call.Arguments.Select(scope.TextOf).ToList();
-        if (call.IsDistinct && call.OrderBy.Any(ordering => !texts.Contains(scope.TextOf(ordering.Value))))
+        var argumentTexts = call.Arguments.Select(scope.TextOf).ToList();
+        if (call.IsDistinct && call.OrderBy.Any(ordering => !argumentTexts.Contains(scope.TextOf(ordering.Value))))
         {
             throw SqlError.Of(SqlError.InvalidColumnReference, "with DISTINCT, an aggregate can be ordered only by its own arguments");
         }
 
-        var count = Arguments.Length;
+        var argumentCount = Arguments.Length;
         Compiled[] arguments = [.. Arguments, .. call.OrderBy.Select(ordering => compiler.Compile(ordering.Value))];
         var sorts = call.OrderBy.Select((ordering, index) =>
-            new SortColumn(count + index, ordering.IsDescending, ordering.NullsFirst == true)).ToList();
+            new SortColumn(argumentCount + index, ordering.IsDescending, ordering.NullsFirst == true)).ToList();
 
-        // PostgreSQL finds the different values by sorting, and its users rely on that order.
-        sorts.AddRange(
-            Enumerable.Range(0, call.IsDistinct && dialect.Rules.HasStandardGroups && call.Name != "COUNT" ? count : 0)
-                .Select(index => new SortColumn(index, IsDescending: false, NullsFirst: false)));
+        // PostgreSQL finds the distinct values by sorting, and its users rely on that order.
+        if (call.IsDistinct && dialect.Rules.HasStandardGroups && call.Name != "COUNT")
+        {
+            for (var index = 0; index < argumentCount; index++)
+            {
+                sorts.Add(new SortColumn(index, IsDescending: false, NullsFirst: false));
+            }
+        }
+
         sorts.ForEach(sort => RowSorter.Check(arguments[sort.Column].Type ?? SqlType.String, dialect));
         var order = new RowOrder(sorts, dialect.Compare);
-        Func<IReadOnlyCollection<object?[]>, object?> finish = rows =>
+        // All groups share one delegate.
+        var finish = AggregateBufferedRows;
+        return new Aggregation(Result, arguments, () => new ListAccumulator(call.IsDistinct, finish));
+
+        object? AggregateBufferedRows(IReadOnlyCollection<object?[]> rows)
         {
-            using var held = run.Hold();
+            using var reservation = run.Hold();
             var state = Begin();
-            foreach (var row in sorts.Count > 0 ? rows.Order(order) : rows.AsEnumerable())
+            var orderedRows = sorts.Count > 0 ? rows.Order(order) : rows.AsEnumerable();
+            foreach (var row in orderedRows)
             {
-                state.Add(row.Length == count ? row : row[..count], held);
+                var withoutSortKeys = row.Length == argumentCount ? row : row[..argumentCount];
+                state.Add(withoutSortKeys, reservation);
             }
 
             return state.Result();
-        };
-        return new Aggregation(Result, arguments, () => new ListAccumulator(call.IsDistinct, finish));
+        }
     }
 }

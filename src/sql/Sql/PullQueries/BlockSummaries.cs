@@ -25,23 +25,25 @@ internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn>
     /// <summary>The limit per partition. An entry takes about 100 bytes.</summary>
     private const int MaxEntries = 50_000;
 
-    private static readonly ConditionalWeakTable<Source, ConcurrentDictionary<int, Known>> OfSources = [];
+    private static readonly ConditionalWeakTable<Source, ConcurrentDictionary<int, PartitionSummaries>> OfSources = [];
 
-    private readonly Dictionary<int, Known> _partitions = [];
+    private readonly Dictionary<int, PartitionSummaries> _partitions = [];
 
     /// <summary>Leaves out the blocks that have no matching row. The spans that remain are cut only at the ends of blocks.</summary>
     /// <remarks>Must be called for all partitions before their records are read.</remarks>
     public List<OffsetSpan> Cut(OffsetSpan span, LogVersion version)
     {
-        var known = _partitions[span.Partition] = OfSources.GetOrCreateValue(source)
-            .AddOrUpdate(span.Partition, _ => new Known(version), (_, before) => before.Version == version ? before : new Known(version));
+        var summaries = OfSources.GetOrCreateValue(source).AddOrUpdate(
+            span.Partition,
+            _ => new PartitionSummaries(version),
+            (_, existing) => existing.Version == version ? existing : new PartitionSummaries(version));
+        _partitions[span.Partition] = summaries;
         var spans = new List<OffsetSpan>();
         for (var from = span.FromOffset; from < span.EndOffset;)
         {
             var block = from / version.BlockLength;
             var end = Math.Min((block + 1) * version.BlockLength, span.EndOffset);
-            if (columns.All(column => !known.Blocks.TryGetValue((block, column.Index), out var values)
-                || (values.Min <= values.Max && column.MayMatch(values.Min, values.Max))))
+            if (columns.All(column => summaries.MayMatch(block, column)))
             {
                 if (spans is [.., var last] && last.EndOffset == from)
                 {
@@ -63,33 +65,32 @@ internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn>
     public Learner Learn() => new(columns, _partitions);
 
     /// <summary>Summarizes the blocks that a reader reads whole: those between the first and the last that it sees of a partition.</summary>
-    public sealed class Learner(IReadOnlyList<BoundedColumn> columns, Dictionary<int, Known> partitions)
+    public sealed class Learner(IReadOnlyList<BoundedColumn> columns, Dictionary<int, PartitionSummaries> partitions)
     {
-        private readonly Dictionary<int, Open> _open = [];
+        private readonly Dictionary<int, OpenBlock> _open = [];
 
         /// <param name="isDecoded">False if the row has only the columns of the record itself.</param>
         public void See(in StoredRecord record, object?[] row, bool isDecoded)
         {
             if (!_open.TryGetValue(record.Partition, out var open) || record.Offset >= open.EndOffset)
             {
-                if (!partitions.TryGetValue(record.Partition, out var known))
+                if (!partitions.TryGetValue(record.Partition, out var summaries))
                 {
                     return;
                 }
 
-                for (var i = 0; open is { IsFirst: false } && i < columns.Count; i++)
+                if (open is { IsFirst: false })
                 {
-                    if (open.IsDecoded || columns[i].IsOfRecord)
-                    {
-                        known.Add(open.Block, columns[i].Index, open.Values[i]);
-                    }
+                    PublishSummary(open, summaries);
                 }
 
-                var block = record.Offset / known.Version.BlockLength;
-                _open[record.Partition] = open = new Open(block, (block + 1) * known.Version.BlockLength, IsFirst: open is null)
+                var blockLength = summaries.Version.BlockLength;
+                var block = record.Offset / blockLength;
+                open = new OpenBlock(block, EndOffset: (block + 1) * blockLength, IsFirst: open is null)
                 {
                     Values = [.. columns.Select(_ => (long.MaxValue, long.MinValue))],
                 };
+                _open[record.Partition] = open;
             }
 
             open.IsDecoded &= isDecoded;
@@ -97,14 +98,14 @@ internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn>
             {
                 if (row[columns[i].Index] is { } value)
                 {
-                    var number = value is int small ? small : (long)value;
+                    var number = value is int integer ? integer : (long)value;
                     open.Values[i] = (Math.Min(open.Values[i].Min, number), Math.Max(open.Values[i].Max, number));
                 }
             }
         }
 
-        /// <summary>Sees the rows of a chunk that are stored as columns. A chunk lies within one block.</summary>
-        /// <param name="slots">For each column of a row, that of the chunk.</param>
+        /// <summary>Observes the rows of a chunk that are stored as columns. A chunk lies within one block.</summary>
+        /// <param name="slots">For each column of a row, its index in the chunk.</param>
         public void See(Chunk chunk, int[] slots)
         {
             var lows = new object?[slots.Length];
@@ -113,16 +114,28 @@ internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn>
             {
                 if (chunk.Columns[slots[column.Index]] is { } values && values.Min <= values.Max)
                 {
-                    (lows[column.Index], highs[column.Index]) = (values.Min, values.Max);
+                    lows[column.Index] = values.Min;
+                    highs[column.Index] = values.Max;
                 }
             }
 
-            var place = new StoredRecord { Partition = chunk.Partition, Offset = chunk.FromOffset };
-            See(place, lows, isDecoded: true);
-            See(place, highs, isDecoded: true);
+            var firstRecord = new StoredRecord { Partition = chunk.Partition, Offset = chunk.FromOffset };
+            See(firstRecord, lows, isDecoded: true);
+            See(firstRecord, highs, isDecoded: true);
         }
 
-        private sealed record Open(long Block, long EndOffset, bool IsFirst)
+        private void PublishSummary(OpenBlock completed, PartitionSummaries summaries)
+        {
+            for (var i = 0; i < columns.Count; i++)
+            {
+                if (completed.IsDecoded || columns[i].IsOfRecord)
+                {
+                    summaries.Add(completed.Block, columns[i].Index, completed.Values[i]);
+                }
+            }
+        }
+
+        private sealed record OpenBlock(long Block, long EndOffset, bool IsFirst)
         {
             public required (long Min, long Max)[] Values { get; init; }
 
@@ -131,11 +144,22 @@ internal sealed class BlockSummaries(Source source, IReadOnlyList<BoundedColumn>
     }
 
     /// <summary>The summaries of one partition. A block with only nulls has a minimum above its maximum.</summary>
-    public sealed class Known(LogVersion version)
+    public sealed class PartitionSummaries(LogVersion version)
     {
         public LogVersion Version => version;
 
         public ConcurrentDictionary<(long Block, int Column), (long Min, long Max)> Blocks { get; } = [];
+
+        public bool MayMatch(long block, BoundedColumn column)
+        {
+            if (!Blocks.TryGetValue((block, column.Index), out var range))
+            {
+                return true;
+            }
+
+            var hasValues = range.Min <= range.Max;
+            return hasValues && column.MayMatch(range.Min, range.Max);
+        }
 
         public void Add(long block, int column, (long Min, long Max) values)
         {

@@ -39,30 +39,37 @@ internal sealed class FromItem(Relation rows, FunctionCatalog functions, Run run
     public override Relation Filter(IReadOnlyList<Expression> conditions)
     {
         Source?.Narrow(conditions);
-        var read = rows;
+        var input = rows;
 
         // The first equality gets an index. One with a value of the outer query narrows more than one with a constant.
         var correlatedFirst = conditions.OrderBy(condition => !IsOuter(condition));
-        foreach (var condition in correlatedFirst.Where(_ => Shared is not null || rows.Narrow is not null))
+        var supportsLookups = Shared is not null || rows.Narrow is not null;
+        foreach (var condition in correlatedFirst)
         {
-            if (Equality(condition) is not var (expression, value, wanted))
+            if (!supportsLookups || Equality(condition) is not { } equality)
             {
                 continue;
             }
 
+            var (expression, value, wanted) = equality;
             if (expression is ColumnReference column && wanted.IsConstant && value.Type == rows.Scope.TryFind(column)?.Type)
             {
                 rows.Narrow?.Invoke(column.Name, () => wanted.Evaluate([]));
             }
 
-            if (Shared is not null && ReferenceEquals(read, rows)
-                && (!functions.Dialect.Rules.MarksConstants || wanted.IsConstant || IsOuter(condition)))
+            var hasIndex = !ReferenceEquals(input, rows);
+            if (Shared is null || hasIndex)
             {
-                read = Shared.Use(rows, value, wanted);
+                continue;
+            }
+
+            if (!functions.Dialect.Rules.MarksConstants || wanted.IsConstant || IsOuter(condition))
+            {
+                input = Shared.Use(rows, value, wanted);
             }
         }
 
-        return Where(read, conditions, functions, run);
+        return Where(input, conditions, functions, run);
     }
 
     private static bool IsOuter(Expression condition) => condition.All.Any(part => part is Computed);
@@ -76,10 +83,20 @@ internal sealed class FromItem(Relation rows, FunctionCatalog functions, Run run
         }
 
         var compiler = functions.CreateCompiler(rows.Scope);
-        var (value, wanted) = Names.ColumnsOf(equal.Left).Count > 0 ? (equal.Left, equal.Right) : (equal.Right, equal.Left);
-        return Names.ColumnsOf(wanted).Count == 0 && !IsOuter(value)
-            && functions.Dialect.AsHashKeys(compiler.Compile(value), compiler.Compile(wanted)) is var (left, right)
-            ? (value, left, right)
-            : null;
+        var isRowValueOnLeft = Names.ColumnsOf(equal.Left).Count > 0;
+        var value = isRowValueOnLeft ? equal.Left : equal.Right;
+        var wanted = isRowValueOnLeft ? equal.Right : equal.Left;
+        if (Names.ColumnsOf(wanted).Count > 0 || IsOuter(value))
+        {
+            return null;
+        }
+
+        if (functions.Dialect.AsHashKeys(compiler.Compile(value), compiler.Compile(wanted)) is not { } keys)
+        {
+            return null;
+        }
+
+        var (valueKey, wantedKey) = keys;
+        return (value, valueKey, wantedKey);
     }
 }

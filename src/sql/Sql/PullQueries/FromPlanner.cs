@@ -6,7 +6,7 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.PullQueries;
 
 /// <summary>Plans FROM and WHERE of one SELECT, and resolves the names in its expressions.</summary>
-internal sealed class FromPlanner(QueryPlanner queries, PlannerScope around, FunctionCatalog functions, Run run)
+internal sealed class FromPlanner(QueryPlanner queries, PlannerScope enclosing, FunctionCatalog functions, Run run)
 {
     private readonly HashSet<string> _sources = [];
 
@@ -26,21 +26,25 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope around, Fun
         _used.UnionWith(expressions.SelectMany(expression => expression.All).OfType<ColumnReference>().Select(column => column.Name));
 
     /// <summary>Plans the subqueries in an expression, and resolves references to the outer query.</summary>
-    public Expression Resolve(Expression expression, Scope scope, string clause) => Resolve(expression, scope, clause, around);
+    public Expression Resolve(Expression expression, Scope scope, string clause) => Resolve(expression, scope, clause, enclosing);
 
-    private Expression Resolve(Expression expression, Scope scope, string clause, PlannerScope within) => expression.ReplaceColumns(part =>
+    private Expression Resolve(Expression expression, Scope scope, string clause, PlannerScope plannerScope) => expression.ReplaceColumns(part =>
     {
         switch (part)
         {
             case SubQuery query:
-                var outer = new OuterColumns(scope, within.Outer);
-                var rows = queries.Plan(query.Query, within with { Outer = outer });
-                return SubQueries.Plan(query, query.Value is null ? null : Resolve(query.Value, scope, clause, within), rows, outer, functions, run);
+                var outer = new OuterColumns(scope, plannerScope.Outer);
+                var rows = queries.Plan(query.Query, plannerScope with { Outer = outer });
+                var operand = query.Value is null ? null : Resolve(query.Value, scope, clause, plannerScope);
+                return SubQueries.Plan(query, operand, rows, outer, functions, run);
             case ColumnReference column when !scope.Has(column):
-                return within.Outer?.Find(column) ?? WholeRow(column, scope)
-                    ?? (column.Name is "ROWPARTITION" or "ROWOFFSET"
-                        ? throw new SqlException($"`{column.Name}` cannot be used in the {clause} of a pull query.")
-                        : part);
+                var resolved = plannerScope.Outer?.Find(column) ?? WholeRow(column, scope);
+                if (resolved is null && column.Name is "ROWPARTITION" or "ROWOFFSET")
+                {
+                    throw new SqlException($"`{column.Name}` cannot be used in the {clause} of a pull query.");
+                }
+
+                return resolved ?? part;
             default:
                 return null;
         }
@@ -72,6 +76,7 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope around, Fun
             Results.RejectGroupCalls(parts, clause, functions);
         }
 
+        // Compiled only for validation here.
         parts.ForEach(part => compiler.Condition(part));
         Use(parts);
         return [.. parts.Where(part => part is not Literal { Value: true }).Select(scope.Qualified)];
@@ -80,25 +85,25 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope around, Fun
     private FromNode Join(SourceReference first, IReadOnlyList<JoinClause> joins)
     {
         // A comma binds less tightly than JOIN, so collect the items before the last comma separately.
-        var before = new List<FromNode>();
+        var beforeComma = new List<FromNode>();
         var left = ItemOf(first, new Scope([]));
         foreach (var join in joins)
         {
             // Each join has its own lists of all columns so far.
-            StatementBudget.Step(Sizes.Entry * before.Append(left).Sum(node => (long)node.Scope.Columns.Count));
-            var right = ItemOf(join.Source, new Scope([.. before.Append(left).SelectMany(node => node.Scope.Columns)]));
+            StatementBudget.Step(Sizes.Entry * beforeComma.Append(left).Sum(node => (long)node.Scope.Columns.Count));
+            var right = ItemOf(join.Source, new Scope([.. beforeComma.Append(left).SelectMany(node => node.Scope.Columns)]));
             if (join.IsComma)
             {
-                before.Add(left);
+                beforeComma.Add(left);
                 left = right;
                 continue;
             }
 
-            var on = Conditions(join.On, new Scope([.. left.Scope.Columns, .. right.Scope.Columns]), "JOIN");
+            var conditions = Conditions(join.On, new Scope([.. left.Scope.Columns, .. right.Scope.Columns]), "JOIN");
             if (left.Lateral is not null || right.Lateral is not null)
             {
-                left = JoinedSet.Of([.. before, left], [], functions, run);
-                before = [];
+                left = JoinedSet.Of([.. beforeComma, left], [], functions, run);
+                beforeComma = [];
             }
 
             if (join.IsNatural || join.Using.Count > 0)
@@ -106,15 +111,17 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope around, Fun
                 left = MergedColumns.Of(left, right, join, Unnamed(), functions, run);
                 _used.UnionWith(left.Scope.Columns.Where(column => column.NeedsSource).Select(column => column.Name));
             }
+            else if (functions.Dialect.Rules.ReordersJoins && join.Kind is "INNER" or "CROSS")
+            {
+                left = JoinedSet.Of([left, right], conditions, functions, run);
+            }
             else
             {
-                left = functions.Dialect.Rules.ReordersJoins && join.Kind is "INNER" or "CROSS"
-                    ? JoinedSet.Of([left, right], on, functions, run)
-                    : new JoinedPair(left, right, join, on, functions, run);
+                left = new JoinedPair(left, right, join, conditions, functions, run);
             }
         }
 
-        return JoinedSet.Of([.. before, left], [], functions, run);
+        return JoinedSet.Of([.. beforeComma, left], [], functions, run);
     }
 
     private string Unnamed() => string.Create(CultureInfo.InvariantCulture, $"$F{_unnamed++}");
@@ -128,7 +135,12 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope around, Fun
         }
 
         var isNamed = reference is { Query: null, Values: null, IsNone: false };
-        var name = (isNamed ? reference.Known : reference.Alias) ?? (functions.Dialect.Rules.HasStandardNames ? Unnamed() : null);
+        var name = isNamed ? reference.Known : reference.Alias;
+        if (name is null && functions.Dialect.Rules.HasStandardNames)
+        {
+            name = Unnamed();
+        }
+
         if (name is not null && !_sources.Add(name))
         {
             throw SqlError.Of(SqlError.DuplicateAlias, $"{name} is joined to itself: give one of them another name with AS.");
@@ -139,13 +151,26 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope around, Fun
             return NamedItem(reference);
         }
 
-        var lateral = (reference.IsLateral || reference.Function is not null) && before.Columns.Count > 0
-            ? new OuterColumns(before, around.Outer)
-            : null;
-        var within = lateral is null ? around : around with { Outer = lateral };
-        var rows = reference.Query is { } query
-            ? queries.Plan(query, within)
-            : functions.Dialect.ComputeRows(reference, value => Resolve(value, new Scope([]), "FROM", within), functions, run);
+        OuterColumns? lateral = null;
+        var itemScope = enclosing;
+        var canUseEarlierSources = reference.IsLateral || reference.Function is not null;
+        if (canUseEarlierSources && before.Columns.Count > 0)
+        {
+            lateral = new OuterColumns(before, enclosing.Outer);
+            itemScope = enclosing with { Outer = lateral };
+        }
+
+        Relation rows;
+        if (reference.Query is { } query)
+        {
+            rows = queries.Plan(query, itemScope);
+        }
+        else
+        {
+            rows = functions.Dialect.ComputeRows(
+                reference, value => Resolve(value, new Scope([]), "FROM", itemScope), functions, run);
+        }
+
         Use(lateral?.Arguments ?? []);
         return new FromItem(Named(rows, name, reference), functions, run) { Lateral = lateral is { IsUsed: true } ? lateral : null };
     }
@@ -161,36 +186,48 @@ internal sealed class FromPlanner(QueryPlanner queries, PlannerScope around, Fun
     private Relation Named(Relation rows, string? name, SourceReference reference)
     {
         StatementBudget.Step(Sizes.PlanStep + ((long)Sizes.PlanNode * rows.Scope.Columns.Count));
-        return functions.Dialect.Rules.HasStandardNames ? rows.As(name).Named(reference.ColumnAliases) : rows.As(name);
+        var aliased = rows.As(name);
+        return functions.Dialect.Rules.HasStandardNames ? aliased.Named(reference.ColumnAliases) : aliased;
     }
 
     private FromItem NamedItem(SourceReference reference)
     {
         var name = reference.Known;
-        if (reference.Schema is null && around.Queries.TryGetValue(reference.Name, out var named))
+        if (reference.Schema is null && enclosing.Queries.TryGetValue(reference.Name, out var named))
         {
-            return new FromItem(Named(named.Use(around.Outer), name, reference), functions, run);
+            return new FromItem(Named(named.Use(enclosing.Outer), name, reference), functions, run);
         }
 
         var rows = functions.Dialect.FindSystemTable(reference);
-        var source = rows is null ? queries.Read(reference) : null;
-        rows ??= source!.Rows;
-        rows = functions.Dialect.Rules.HasStandardNames ? Named(rows, name, reference) : rows;
+        SourceRows? source = null;
+        if (rows is null)
+        {
+            source = queries.Read(reference);
+            rows = source.Rows;
+        }
 
-        // A source knows its columns by their own names only.
-        if (source is not null && !source.Rows.Selectable.Select(column => column.Name).SequenceEqual(rows.Selectable.Select(column => column.Name)))
+        if (functions.Dialect.Rules.HasStandardNames)
+        {
+            rows = Named(rows, name, reference);
+        }
+
+        // Conditions on renamed columns cannot be pushed down, because a source knows only the original names.
+        if (source is not null && !HaveSameColumnNames(source.Rows, rows))
         {
             source.Narrow([]);
             source = null;
         }
 
         source?.Need(_used.Contains);
-        if (around.Outer is null)
+        if (enclosing.Outer is null)
         {
             return new FromItem(rows, functions, run) { Source = source };
         }
 
         var shared = new SharedRows(rows, run, isFixed: true);
-        return new FromItem(shared.Use(around.Outer) with { Narrow = rows.Narrow }, functions, run) { Source = source, Shared = shared };
+        return new FromItem(shared.Use(enclosing.Outer) with { Narrow = rows.Narrow }, functions, run) { Source = source, Shared = shared };
     }
+
+    private static bool HaveSameColumnNames(Relation left, Relation right) =>
+        left.Selectable.Select(column => column.Name).SequenceEqual(right.Selectable.Select(column => column.Name));
 }

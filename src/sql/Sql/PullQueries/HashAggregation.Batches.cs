@@ -10,67 +10,97 @@ internal sealed partial class HashAggregation
     /// <summary>Each key and argument takes a buffer. With more of them, rows are aggregated.</summary>
     private const int MaxVectors = 64;
 
-    /// <summary>Null in the value if the aggregation needs rows.</summary>
+    /// <summary>The vectorized keys and calls. The value is null if the aggregation has to work row by row.</summary>
     private readonly Lazy<(VectorFunction[] Keys, BatchCall[] Calls)?> _vectors;
 
-    private static Reduction? ReductionOf(Call call) => call is not { Arguments.Count: <= 1, OrderBy.Count: 0 } ? null : call.Name switch
+    private static Reduction? ReductionOf(Call call)
     {
-        "COUNT" or "SUM" or "AVG" or "MIN" or "MAX" when call.IsDistinct => call.Arguments is [not Star] ? Reduction.Distinct : null,
-        "COUNT" => Reduction.Count,
-        "SUM" or "AVG" => Reduction.Sum,
-        "MIN" => Reduction.Min,
-        "MAX" => Reduction.Max,
-        _ => null,
-    };
+        if (call.Arguments.Count > 1 || call.OrderBy.Count > 0)
+        {
+            return null;
+        }
+
+        return call.Name switch
+        {
+            "COUNT" or "SUM" or "AVG" or "MIN" or "MAX" when call.IsDistinct =>
+                call.Arguments is [not Star] ? Reduction.Distinct : null,
+            "COUNT" => Reduction.Count,
+            "SUM" or "AVG" => Reduction.Sum,
+            "MIN" => Reduction.Min,
+            "MAX" => Reduction.Max,
+            _ => null,
+        };
+    }
 
     private (VectorFunction[] Keys, BatchCall[] Calls)? CompileVectors(IReadOnlyList<Expression> groups, List<Call> calls)
     {
-        if (_input.Batches is null || _window is not null || _sets is not null || groups.Count + calls.Count > MaxVectors
-            || calls.Exists(call => ReductionOf(call) is null))
+        if (_input.Batches is null || _window is not null || _sets is not null)
+        {
+            return null;
+        }
+
+        if (groups.Count + calls.Count > MaxVectors || calls.Exists(call => ReductionOf(call) is null))
         {
             return null;
         }
 
         var compiler = new VectorCompiler(_input.Scope, _functions);
-        return ([.. groups.Select(compiler.Compile)], [.. calls.Select(call => new BatchCall(ReductionOf(call)!.Value, ArgumentOf(call)))]);
+        var keys = groups.Select(compiler.Compile).ToArray();
+        var batchCalls = calls.Select(call => new BatchCall(ReductionOf(call)!.Value, CompileArgument(call))).ToArray();
+        return (keys, batchCalls);
 
-        VectorFunction ArgumentOf(Call call)
+        VectorFunction CompileArgument(Call call)
         {
-            var argument = compiler.Compile(call.Arguments is [var only and not Star] ? only : new Literal(1));
+            var expression = call.Arguments is [not Star] ? call.Arguments[0] : new Literal(1);
+            var argument = compiler.Compile(expression);
             if (call.Filter is null)
             {
                 return argument;
             }
 
             var filter = compiler.Compile(call.Filter);
-            return batch => filter(batch) is { Layout.Kind: ValueKind.Boolean } holds && argument(batch) is { } values
-                ? Kernels.Choose(holds, values, batch.Constant(null, values.Layout), batch)
-                : null;
+            return batch =>
+            {
+                if (filter(batch) is not { Layout.Kind: ValueKind.Boolean } mask || argument(batch) is not { } values)
+                {
+                    return null;
+                }
+
+                // Rows that FILTER excludes become null, which the aggregate ignores.
+                return Kernels.Choose(mask, values, batch.Constant(null, values.Layout), batch);
+            };
         }
     }
 
-    private Task<Groups[]> GroupPartsAsync(Run.Holding held) => _vectors.Value is var (keys, calls)
-        ? Parts.ReduceAsync(_input.Batches!, part => GroupAsync(part, keys, calls, held), _run)
-        : Parts.ReduceAsync(_input, part => GroupAsync(part, held), _run);
+    private Task<Groups[]> GroupPartsAsync(Run.Holding reservation)
+    {
+        if (_vectors.Value is not { } vectors)
+        {
+            return Parts.ReduceAsync(_input, part => GroupAsync(part, reservation), _run);
+        }
 
-    private Task<Groups> GroupAsync(IAsyncEnumerable<Batch> batches, VectorFunction[] keys, BatchCall[] calls, Run.Holding held)
+        return Parts.ReduceAsync(_input.Batches!, part => GroupAsync(part, vectors.Keys, vectors.Calls, reservation), _run);
+    }
+
+    private Task<Groups> GroupAsync(IAsyncEnumerable<Batch> batches, VectorFunction[] keys, BatchCall[] calls, Run.Holding reservation)
     {
         var groups = new Groups(RowEqualityComparer.Instance);
-        var aggregator = new BatchAggregator(keys, calls, StatesOf, held);
-        return GroupAsync(OtherRowsAsync(), held, groups);
+        var aggregator = new BatchAggregator(keys, calls, GetOrCreateStates, reservation);
+        return GroupAsync(AggregateBatchesAndYieldRestAsync(), reservation, groups);
 
-        Accumulator[] StatesOf(object?[] key)
+        Accumulator[] GetOrCreateStates(object?[] key)
         {
             if (!groups.TryGetValue(key, out var states))
             {
-                held.Add(key, (_calls.Length + 1L) * Sizes.State);
-                groups[key] = states = Begin();
+                reservation.Add(key, (_calls.Length + 1L) * Sizes.State);
+                states = Begin();
+                groups[key] = states;
             }
 
             return states;
         }
 
-        async IAsyncEnumerable<object?[]> OtherRowsAsync()
+        async IAsyncEnumerable<object?[]> AggregateBatchesAndYieldRestAsync()
         {
             await foreach (var batch in batches)
             {

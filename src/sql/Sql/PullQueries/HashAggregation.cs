@@ -26,33 +26,37 @@ internal sealed partial class HashAggregation
     private readonly bool[][]? _sets;
 
     /// <param name="groups">The grouping expressions. If there are none, all rows form one group, even if there are no rows.</param>
-    /// <param name="asked">All expressions that are evaluated for a group.</param>
+    /// <param name="outputs">All expressions that are evaluated for a group.</param>
     public HashAggregation(
-        Relation input, IReadOnlyList<Expression> groups, IEnumerable<Expression> asked, Query query, FunctionCatalog functions, Run run)
+        Relation input, IReadOnlyList<Expression> groups, IEnumerable<Expression> outputs, Query query, FunctionCatalog functions, Run run)
     {
-        (_input, _window, _hasSets, _functions, _run) = (input, query.Window, functions.Dialect.Rules.HasStandardGroups, functions, run);
-        if (_window is { } window
-            && ((window.Size <= TimeSpan.Zero && window.Kind != "SESSION") || (window.Advance <= TimeSpan.Zero && window.Kind == "HOPPING")
-                || window.Advance > window.Size))
+        _input = input;
+        _window = query.Window;
+        _hasSets = functions.Dialect.Rules.HasStandardGroups;
+        _functions = functions;
+        _run = run;
+        if (_window is not null)
         {
-            throw new SqlException($"A {window.Kind} window needs a size of at least a millisecond, and advances by no more than that.");
+            CheckWindow(_window);
         }
 
         _groups = [.. groups.Select(functions.CreateCompiler(input.Scope).Compile)];
         _texts = [.. groups.Select(input.Scope.TextOf)];
-        _sets = query.GroupingSets?.Select(set => _texts.Select(text => set.Any(index => _texts[index] == text)).ToArray()).ToArray();
-        var calls = asked.SelectMany(expression => expression.All).Where(functions.IsAggregate).Cast<Call>().DistinctBy(input.Scope.TextOf).ToList();
+        _sets = query.GroupingSets?.Select(ToMembershipFlags).ToArray();
+        var aggregates = outputs.SelectMany(expression => expression.All).Where(functions.IsAggregate);
+        var calls = aggregates.Cast<Call>().DistinctBy(input.Scope.TextOf).ToList();
         _callTexts.AddRange(calls.Select(input.Scope.TextOf));
         _calls = [.. calls.Select(call => Aggregation.Of(call, input.Scope, functions, run))];
         _vectors = new(() => CompileVectors(groups, calls));
-        Rows = Relation.Of(
-            [
-                .. _groups.Select((group, index) => new ScopeColumn(null, $"$G{index}", group.Type ?? SqlType.String)),
-                .. _calls.Select((call, index) => new ScopeColumn(null, $"$A{index}", call.Result)),
-                new ScopeColumn(null, _hasSets ? "$SET" : "WINDOWSTART", SqlType.Bigint),
-                new ScopeColumn(null, "WINDOWEND", SqlType.Bigint),
-            ],
-            _window?.Kind == "SESSION" ? SessionsAsync : ReadAsync);
+        var setOrWindowColumn = _hasSets ? "$SET" : "WINDOWSTART";
+        IReadOnlyList<ScopeColumn> columns =
+        [
+            .. _groups.Select((group, index) => new ScopeColumn(null, $"$G{index}", group.Type ?? SqlType.String)),
+            .. _calls.Select((call, index) => new ScopeColumn(null, $"$A{index}", call.Result)),
+            new ScopeColumn(null, setOrWindowColumn, SqlType.Bigint),
+            new ScopeColumn(null, "WINDOWEND", SqlType.Bigint),
+        ];
+        Rows = Relation.Of(columns, _window is { IsSession: true } ? SessionsAsync : ReadAsync);
     }
 
     /// <summary>A row for each group.</summary>
@@ -68,11 +72,16 @@ internal sealed partial class HashAggregation
         }
 
         var text = _input.Scope.TextOf(part);
-        var group = _texts.IndexOf(text);
-        var function = _callTexts.IndexOf(text);
-        if (group >= 0 || function >= 0)
+        var groupIndex = _texts.IndexOf(text);
+        if (groupIndex >= 0)
         {
-            return new ColumnReference(null, group >= 0 ? $"$G{group}" : $"$A{function}");
+            return new ColumnReference(null, $"$G{groupIndex}");
+        }
+
+        var callIndex = _callTexts.IndexOf(text);
+        if (callIndex >= 0)
+        {
+            return new ColumnReference(null, $"$A{callIndex}");
         }
 
         if (part is ColumnReference reference && !IsBound(reference))
@@ -83,12 +92,28 @@ internal sealed partial class HashAggregation
         return _hasSets && part is Call { Name: "GROUPING" } call ? LeftOut(call) : null;
     });
 
+    private static void CheckWindow(WindowClause window)
+    {
+        var lacksSize = window.Size <= TimeSpan.Zero && !window.IsSession;
+        var lacksAdvance = window.Advance <= TimeSpan.Zero && window.Kind == "HOPPING";
+        if (lacksSize || lacksAdvance || window.Advance > window.Size)
+        {
+            throw new SqlException(
+                $"A {window.Kind} window needs a size of at least a millisecond, and advances by no more than that.");
+        }
+    }
+
+    /// <summary>Compares by text, because an expression can occur several times in GROUP BY.</summary>
+    private bool[] ToMembershipFlags(IReadOnlyList<int> set) =>
+        [.. _texts.Select(text => set.Any(index => _texts[index] == text))];
+
     /// <summary>The starts of the windows that hold a time, the earliest first. None begins before 1970.</summary>
     private static IEnumerable<long> StartsAt(long time, WindowClause window)
     {
         var size = (long)window.Size.TotalMilliseconds;
         var advance = (long)window.Advance.TotalMilliseconds;
-        for (var start = Math.Max(0, time - size + advance) / advance * advance; start <= time; start += advance)
+        var firstStart = Math.Max(0, time - size + advance) / advance * advance;
+        for (var start = firstStart; start <= time; start += advance)
         {
             yield return start;
         }
@@ -103,11 +128,26 @@ internal sealed partial class HashAggregation
             throw SqlError.Of(SqlError.GroupingError, "GROUPING takes 1 to 31 expressions from the GROUP BY of its own query");
         }
 
-        var masks = _sets?.Select(set => groups.Aggregate(0, (mask, group) => (mask * 2) + (set[group] ? 0 : 1))).ToArray() ?? [0];
+        var masks = _sets?.Select(ComputeMask).ToArray() ?? [0];
         return new Computed(
             ExpressionText.Of(call),
             [new ColumnReference(null, "$SET")],
             set => new Compiled(SqlType.Integer, row => masks[(long?)set[0].Evaluate(row) ?? 0]));
+
+        int ComputeMask(bool[] isInSet)
+        {
+            var mask = 0;
+            foreach (var group in groups)
+            {
+                mask <<= 1;
+                if (!isInSet[group])
+                {
+                    mask |= 1;
+                }
+            }
+
+            return mask;
+        }
     }
 
     private bool IsBound(ColumnReference reference) => reference is { Source: null, Name: "WINDOWSTART" or "WINDOWEND" } && _window is not null;
@@ -116,11 +156,11 @@ internal sealed partial class HashAggregation
 
     private object?[][] ArgumentBuffers() => Array.ConvertAll(_calls, call => new object?[call.Arguments.Length]);
 
-    private void Add(Accumulator[] states, object?[] row, object?[][] arguments, Run.Holding held)
+    private void Add(Accumulator[] states, object?[] row, object?[][] arguments, Run.Holding reservation)
     {
         for (var i = 0; i < states.Length; i++)
         {
-            _calls[i].Add(states[i], row, arguments[i], held);
+            _calls[i].Add(states[i], row, arguments[i], reservation);
         }
     }
 
@@ -129,44 +169,75 @@ internal sealed partial class HashAggregation
 
     private async IAsyncEnumerable<object?[]> ReadAsync()
     {
-        using var held = _run.Hold();
-        var parts = Array.TrueForAll(_calls, call => call.Merges) ? await GroupPartsAsync(held) : [await GroupAsync(_input.Read(), held)];
-        var groups = parts[0];
-        foreach (var (key, states) in parts.Skip(1).SelectMany(part => part))
+        using var reservation = _run.Hold();
+        Groups groups;
+        if (Array.TrueForAll(_calls, call => call.Merges))
         {
-            for (var i = groups.TryAdd(key, states) ? states.Length : 0; i < states.Length; i++)
-            {
-                groups[key][i].Merge(states[i]);
-            }
+            groups = MergeParts(await GroupPartsAsync(reservation));
+        }
+        else
+        {
+            groups = await GroupAsync(_input.Read(), reservation);
         }
 
-        foreach (var key in groups.Count == 0 && _window is null ? KeysWithoutRows() : [])
+        if (groups.Count == 0 && _window is null)
         {
-            groups[key] = Begin();
+            foreach (var key in KeysWithoutRows())
+            {
+                groups[key] = Begin();
+            }
         }
 
         // A dictionary without removals keeps its insertion order.
         foreach (var (key, states) in groups)
         {
             _run.Cancellation.ThrowIfCancellationRequested();
-            var start = key.Length > _groups.Length ? (long?)key[^1] : null;
-            yield return Finish(key, states, start, start + (long?)_window?.Size.TotalMilliseconds);
+            var setOrWindowStart = key.Length > _groups.Length ? (long?)key[^1] : null;
+            var windowEnd = _window is null ? null : setOrWindowStart + (long)_window.Size.TotalMilliseconds;
+            yield return Finish(key, states, setOrWindowStart, windowEnd);
         }
     }
 
-    /// <summary>A grouping set without expressions has a group even where there are no rows.</summary>
-    private IEnumerable<object?[]> KeysWithoutRows() => _sets is null
-        ? _groups.Length == 0 ? [[]] : []
-        : Enumerable.Range(0, _sets.Length)
-            .Where(set => !_sets[set].Contains(true))
-            .Select(set => (object?[])[.. new object?[_groups.Length], (long)set]);
+    private static Groups MergeParts(Groups[] parts)
+    {
+        var groups = parts[0];
+        foreach (var (key, states) in parts.Skip(1).SelectMany(part => part))
+        {
+            if (groups.TryAdd(key, states))
+            {
+                continue;
+            }
 
-    private async Task<Groups> GroupAsync(IAsyncEnumerable<object?[]> rows, Run.Holding held, Groups? begun = null)
+            for (var i = 0; i < states.Length; i++)
+            {
+                groups[key][i].Merge(states[i]);
+            }
+        }
+
+        return groups;
+    }
+
+    /// <summary>A grouping set without expressions has a group even where there are no rows.</summary>
+    private IEnumerable<object?[]> KeysWithoutRows()
+    {
+        if (_sets is null)
+        {
+            object?[] emptyKey = [];
+            return _groups.Length == 0 ? [emptyKey] : [];
+        }
+
+        var emptySets = Enumerable.Range(0, _sets.Length).Where(set => !_sets[set].Contains(true));
+        return emptySets.Select(set => (object?[])[.. new object?[_groups.Length], (long)set]);
+    }
+
+    private async Task<Groups> GroupAsync(IAsyncEnumerable<object?[]> rows, Run.Holding reservation, Groups? existingGroups = null)
     {
         var timeOf = _window is null ? null : _input.TimeFor("WINDOW");
-        var groups = begun ?? new Groups(RowEqualityComparer.Instance);
+        var groups = existingGroups ?? new Groups(RowEqualityComparer.Instance);
         var arguments = ArgumentBuffers();
-        var values = new object?[_groups.Length + (_window is null && _sets is null ? 0 : 1)];
+        var hasWindowOrSet = _window is not null || _sets is not null;
+        var keyLength = hasWindowOrSet ? _groups.Length + 1 : _groups.Length;
+        var values = new object?[keyLength];
         await foreach (var row in rows)
         {
             Parts.ValuesOf(_groups, row, values);
@@ -175,46 +246,51 @@ internal sealed partial class HashAggregation
                 foreach (var start in StartsAt(timeOf(row) ?? 0, _window!))
                 {
                     values[^1] = start;
-                    AddTo(values, row);
+                    AddToGroup(values, row);
                 }
             }
             else if (_sets is null)
             {
-                AddTo(values, row);
+                AddToGroup(values, row);
             }
 
-            for (var set = 0; set < _sets?.Length; set++)
+            if (_sets is not null)
             {
-                AddTo(KeyIn(set, values), row);
+                for (var set = 0; set < _sets.Length; set++)
+                {
+                    AddToGroup(KeyIn(set, values), row);
+                }
             }
         }
 
         return groups;
 
-        void AddTo(object?[] key, object?[] row)
+        void AddToGroup(object?[] key, object?[] row)
         {
             if (!groups.TryGetValue(key, out var states))
             {
-                held.Add(key, (_calls.Length + 1L) * Sizes.State);
-                groups[[.. key]] = states = Begin();
+                reservation.Add(key, (_calls.Length + 1L) * Sizes.State);
+                states = Begin();
+                // The key is copied, because its array is reused for the next row.
+                groups[[.. key]] = states;
             }
 
-            Add(states, row, arguments, held);
+            Add(states, row, arguments, reservation);
         }
     }
 
-    private object?[] KeyIn(int set, object?[] values) => [.. _sets![set].Select((has, index) => has ? values[index] : null), (long)set];
+    private object?[] KeyIn(int set, object?[] values) => [.. _sets![set].Select((isInSet, index) => isInSet ? values[index] : null), (long)set];
 
     /// <summary>
     /// Groups rows into session windows. A session continues as long as the next row is within the gap, so the rows are sorted by time first.
     /// </summary>
     private async IAsyncEnumerable<object?[]> SessionsAsync()
     {
-        using var held = _run.Hold();
+        using var reservation = _run.Hold();
         var timeOf = _input.TimeFor("WINDOW");
         var arguments = ArgumentBuffers();
-        var all = await Parts.ListAsync(_input, held, _run);
-        foreach (var group in all.GroupBy(row => Parts.ValuesOf(_groups, row), RowEqualityComparer.Instance))
+        var rows = await Parts.ListAsync(_input, reservation, _run);
+        foreach (var group in rows.GroupBy(row => Parts.ValuesOf(_groups, row), RowEqualityComparer.Instance))
         {
             var session = default(Accumulator[]);
             var start = 0L;
@@ -227,10 +303,14 @@ internal sealed partial class HashAggregation
                     session = null;
                 }
 
-                start = session is null ? time : start;
-                session ??= Begin();
+                if (session is null)
+                {
+                    start = time;
+                    session = Begin();
+                }
+
                 end = time;
-                Add(session, row, arguments, held);
+                Add(session, row, arguments, reservation);
             }
 
             yield return Finish(group.Key, session!, start, end);

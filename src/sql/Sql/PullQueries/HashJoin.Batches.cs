@@ -22,44 +22,53 @@ internal sealed partial class HashJoin
     private async Task<IReadOnlyList<IAsyncEnumerable<Batch>>> SplitBatchesAsync(bool keepsPartitions, CancellationToken cancellation)
     {
         var holdsLeft = await HoldsLeftAsync();
-        var (kept, streamed) = holdsLeft ? (_left, _right) : (_right, _left);
-        if (streamed.Batches is null || Keeps(holdsLeft) || (Keeps(!holdsLeft) && _others.Count > 0) || _clause.Before is not null || !HasPlainKeys())
+        var buildSide = holdsLeft ? _left : _right;
+        var probeSide = holdsLeft ? _right : _left;
+        if (probeSide.Batches is null || !CanJoinBatches(holdsLeft))
         {
             return RowBatch.Of(await SplitAsync(keepsPartitions, cancellation));
         }
 
-        var (left, right, others) = _vectors ??= (
+        _vectors ??= (
             [.. _keys.Select(key => key.Left).Select(new VectorCompiler(_left.Scope, _functions).Compile)],
             [.. _keys.Select(key => key.Right).Select(new VectorCompiler(_right.Scope, _functions).Compile)],
             [.. _others.Select(new VectorCompiler(Rows.Scope, _functions).Compile)]);
-        var owner = new HeldSide(holdsLeft, _run.Hold());
-        var pieces = await Parts.ReduceAsync(
-            kept.Batches ?? (async (keeps, ending) => RowBatch.Of(await kept.SplitAsync(keeps, ending))),
-            part => JoinTable.CollectAsync(part, owner.Held, _run),
-            _run);
-        var table = new JoinTable([.. pieces.SelectMany(part => part)], kept.Scope.Columns.Count, holdsLeft ? left : right, owner.Held, _run);
+        var (leftKeys, rightKeys, others) = _vectors.Value;
+        var buildKeys = holdsLeft ? leftKeys : rightKeys;
+        var probeKeys = holdsLeft ? rightKeys : leftKeys;
 
-        // Keys that fail must be reported even if no row is streamed.
-        var asRows = table.IsIndexed ? new Lazy<HeldSide>(() => RowsOf(table, owner)) : new Lazy<HeldSide>(RowsOf(table, owner));
-        var parts = await streamed.Batches(keepsPartitions, cancellation);
+        var owner = new HeldSide(holdsLeft, _run.Hold());
+        var splitBuildSide = buildSide.Batches
+            ?? (async (byPartition, token) => RowBatch.Of(await buildSide.SplitAsync(byPartition, token)));
+        var pieces = await Parts.ReduceAsync(splitBuildSide, part => JoinTable.CollectAsync(part, owner.Held, _run), _run);
+        var table = new JoinTable(
+            [.. pieces.SelectMany(part => part)], buildSide.Scope.Columns.Count, buildKeys, owner.Held, _run);
+        var buildRows = new Lazy<HeldSide>(() => RowsOf(table, owner));
+        if (!table.IsIndexed)
+        {
+            // Convert at once: keys that fail must be reported even if no row is streamed.
+            _ = buildRows.Value;
+        }
+
+        var parts = await probeSide.Batches(keepsPartitions, cancellation);
         owner.Readers = parts.Count;
         return [.. parts.Select(part => JoinBatchesAsync(part, cancellation))];
 
-        async IAsyncEnumerable<Batch> JoinBatchesAsync(IAsyncEnumerable<Batch> part, [EnumeratorCancellation] CancellationToken ending)
+        async IAsyncEnumerable<Batch> JoinBatchesAsync(IAsyncEnumerable<Batch> part, [EnumeratorCancellation] CancellationToken partCancellation)
         {
-            using var leaving = owner;
+            using var readerLease = owner;
             using var scratch = new Scratch(_run.Memory);
             await foreach (var batch in part)
             {
-                if (batch is not ColumnBatch columns || table.Find(columns, holdsLeft ? right : left) is not { } partners)
+                if (batch is not ColumnBatch columns || table.Find(columns, probeKeys) is not { } matches)
                 {
-                    yield return new RowBatch(JoinRowsAsync(batch.ReadRows(), asRows, ending));
+                    yield return new RowBatch(JoinRowsAsync(batch.ReadRows(), buildRows, partCancellation));
                     continue;
                 }
 
-                foreach (var joined in table.Join(columns, partners, holdsLeft, Keeps(!holdsLeft), scratch))
+                foreach (var joined in table.Join(columns, matches, holdsLeft, Keeps(!holdsLeft), scratch))
                 {
-                    ending.ThrowIfCancellationRequested();
+                    partCancellation.ThrowIfCancellationRequested();
                     if (BatchSteps.Filter(joined, others, _conditions, _run) is { } result)
                     {
                         yield return result;
@@ -69,26 +78,39 @@ internal sealed partial class HashJoin
         }
     }
 
+    private bool CanJoinBatches(bool holdsLeft)
+    {
+        var preservesBuildSide = Keeps(holdsLeft);
+        var isOuterJoinWithResidual = Keeps(!holdsLeft) && _others.Count > 0;
+        var isWindowed = _clause.Before is not null;
+        if (preservesBuildSide || isOuterJoinWithResidual || isWindowed)
+        {
+            return false;
+        }
+
+        return HasPlainKeys();
+    }
+
     /// <remarks>Most records that take the row path are dropped, so the held side is converted only when a row arrives.</remarks>
     private async IAsyncEnumerable<object?[]> JoinRowsAsync(
         IAsyncEnumerable<object?[]> rows, Lazy<HeldSide> table, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        await using var reading = rows.GetAsyncEnumerator(CancellationToken.None);
-        if (await reading.MoveNextAsync())
+        await using var enumerator = rows.GetAsyncEnumerator(CancellationToken.None);
+        if (await enumerator.MoveNextAsync())
         {
-            await foreach (var row in JoinAsync(RestAsync(), table.Value, cancellation))
+            await foreach (var row in JoinAsync(ReadFromCurrentAsync(), table.Value, cancellation))
             {
                 yield return row;
             }
         }
 
-        async IAsyncEnumerable<object?[]> RestAsync()
+        async IAsyncEnumerable<object?[]> ReadFromCurrentAsync()
         {
             do
             {
-                yield return reading.Current;
+                yield return enumerator.Current;
             }
-            while (await reading.MoveNextAsync());
+            while (await enumerator.MoveNextAsync());
         }
     }
 
