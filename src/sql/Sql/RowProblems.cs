@@ -4,7 +4,7 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql;
 
 /// <summary>What went wrong with one row.</summary>
-/// <param name="Drop">Why the row is left out, without any of its values; null if the row goes on.</param>
+/// <param name="Drop">Why the row is dropped, without any of its values; null if the row is kept.</param>
 /// <param name="Error">The failure of an expression, if there is one. It may quote values.</param>
 internal sealed record RowProblem(DropCause? Drop, Exception? Error, object?[]? Row);
 
@@ -42,12 +42,17 @@ internal static class RowProblems
         }
 
         _failure = null;
-        return new RowProblem(new DropCause("an expression cannot be computed", FieldsOf(failure.Expression ?? expression)), failure.Error, row);
+        var cause = new DropCause("an expression cannot be computed", FieldsOf(failure.Expression ?? expression));
+        return new RowProblem(cause, failure.Error, row);
     }
 
     /// <summary>Reports a row that is left out because an expression has no value for it.</summary>
-    public static void LeftOut(string cause, Expression expression, object?[]? row) =>
-        Report(new RowProblem(new DropCause(cause, FieldsOf(expression)), TakeFailure(row, expression)?.Error, row));
+    public static void LeftOut(string cause, Expression expression, object?[]? row)
+    {
+        var drop = new DropCause(cause, FieldsOf(expression));
+        var failure = TakeFailure(row, expression);
+        Report(new RowProblem(drop, failure?.Error, row));
+    }
 
     /// <param name="problem">Null for none.</param>
     public static void Report(RowProblem? problem)
@@ -61,8 +66,14 @@ internal static class RowProblems
     /// <summary>The columns that an expression reads, without those that the planner has made up.</summary>
     private static string? FieldsOf(Expression? expression)
     {
-        var names = expression?.All.OfType<ColumnReference>().Select(column => column.Name).Where(name => !name.StartsWith('$')).Distinct().ToList();
-        return names is { Count: > 0 } ? string.Join(", ", names) : null;
+        if (expression is null)
+        {
+            return null;
+        }
+
+        var allNames = expression.All.OfType<ColumnReference>().Select(column => column.Name);
+        var names = allNames.Where(name => !name.StartsWith('$')).Distinct().ToList();
+        return names.Count > 0 ? string.Join(", ", names) : null;
     }
 
     private sealed record Failure(Exception Error, object?[] Row, Expression? Expression);

@@ -6,7 +6,9 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.PullQueries;
 
-/// <summary>A hash join. The rows of one side are held in memory, indexed by the values that must be equal, and the others are streamed.</summary>
+/// <summary>
+/// A hash join. The build side is held in memory, indexed by the join keys, and the probe side is streamed.
+/// </summary>
 /// <remarks>ksqlDB's dialect holds the right side, so that the results have the order of the left. PostgreSQL's holds the smaller side.</remarks>
 internal sealed partial class HashJoin
 {
@@ -32,19 +34,17 @@ internal sealed partial class HashJoin
         {
             CountAsync = async () => Math.Max(await left.CountAsync(), await right.CountAsync()),
         };
-        Rows = left.Batches is null && right.Batches is null ? Rows : Rows.WithBatches(SplitBatchesAsync, run);
-        var whole = functions.CreateCompiler(Rows.Scope);
+        if (left.Batches is not null || right.Batches is not null)
+        {
+            Rows = Rows.WithBatches(SplitBatchesAsync, run);
+        }
+
+        var compiler = functions.CreateCompiler(Rows.Scope);
         foreach (var condition in on)
         {
             // Compile every condition, so that invalid ones are all reported in the same way.
-            var compiled = whole.Condition(condition);
-            if (SidesOf(condition, left.Scope, right.Scope) is var (first, second) && functions.Dialect.AsHashKeys(
-                functions.CreateCompiler(left.Scope).Compile(first), functions.CreateCompiler(right.Scope).Compile(second)) is { } sides)
-            {
-                _equal.Add(sides);
-                _keys.Add((first, second));
-            }
-            else
+            var compiled = compiler.Condition(condition);
+            if (!TryAddJoinKey(condition))
             {
                 _conditions.Add(compiled);
                 _others.Add(condition);
@@ -60,12 +60,24 @@ internal sealed partial class HashJoin
     /// <returns>Null unless the condition is an equality between a value of the left side and one of the right.</returns>
     public static (Expression Left, Expression Right)? SidesOf(Expression condition, Scope left, Scope right)
     {
-        return condition is not Binary { Operator: "=" } equal ? null
-            : IsOf(equal.Left, left, right) && IsOf(equal.Right, right, left) ? (equal.Left, equal.Right)
-            : IsOf(equal.Right, left, right) && IsOf(equal.Left, right, left) ? (equal.Right, equal.Left)
-            : null;
+        if (condition is not Binary { Operator: "=" } equality)
+        {
+            return null;
+        }
 
-        static bool IsOf(Expression expression, Scope side, Scope other) =>
+        if (UsesOnly(equality.Left, left, right) && UsesOnly(equality.Right, right, left))
+        {
+            return (equality.Left, equality.Right);
+        }
+
+        if (UsesOnly(equality.Right, left, right) && UsesOnly(equality.Left, right, left))
+        {
+            return (equality.Right, equality.Left);
+        }
+
+        return null;
+
+        static bool UsesOnly(Expression expression, Scope side, Scope other) =>
             Names.ColumnsOf(expression) is { Count: > 0 } columns && columns.TrueForAll(column => side.Has(column) && !other.Has(column));
     }
 
@@ -84,18 +96,18 @@ internal sealed partial class HashJoin
             await foreach (var row in left.Read())
             {
                 outer.Values = Parts.ValuesOf(arguments, row);
-                var hasPartner = false;
-                await foreach (var other in right.Read())
+                var hasMatch = false;
+                await foreach (var rightRow in right.Read())
                 {
-                    object?[] both = [.. row, .. other];
-                    if (AllHold(conditions, both, run))
+                    object?[] joined = [.. row, .. rightRow];
+                    if (AllHold(conditions, joined, run))
                     {
-                        hasPartner = true;
-                        yield return both;
+                        hasMatch = true;
+                        yield return joined;
                     }
                 }
 
-                if (keepsLeft && !hasPartner)
+                if (keepsLeft && !hasMatch)
                 {
                     yield return [.. row, .. new object?[right.Scope.Columns.Count]];
                 }
@@ -116,6 +128,25 @@ internal sealed partial class HashJoin
         return true;
     }
 
+    private bool TryAddJoinKey(Expression condition)
+    {
+        if (SidesOf(condition, _left.Scope, _right.Scope) is not { } operands)
+        {
+            return false;
+        }
+
+        var leftKey = _functions.CreateCompiler(_left.Scope).Compile(operands.Left);
+        var rightKey = _functions.CreateCompiler(_right.Scope).Compile(operands.Right);
+        if (_functions.Dialect.AsHashKeys(leftKey, rightKey) is not { } hashKeys)
+        {
+            return false;
+        }
+
+        _equal.Add(hashKeys);
+        _keys.Add(operands);
+        return true;
+    }
+
     /// <summary>Returns a test for whether the right row's time is within the WITHIN interval of the left row's.</summary>
     private Func<object?[], object?[], bool> Nearness()
     {
@@ -124,25 +155,40 @@ internal sealed partial class HashJoin
             return (_, _) => true;
         }
 
-        var timeOf = _left.TimeFor("WITHIN");
-        var otherTimeOf = _right.TimeFor("WITHIN");
-        return (row, other) =>
-            otherTimeOf(other) - timeOf(row) is { } distance && distance >= -before.TotalMilliseconds && distance <= after.TotalMilliseconds;
+        var getLeftTime = _left.TimeFor("WITHIN");
+        var getRightTime = _right.TimeFor("WITHIN");
+        return (leftRow, rightRow) =>
+        {
+            if (getRightTime(rightRow) is not { } rightTime || getLeftTime(leftRow) is not { } leftTime)
+            {
+                return false;
+            }
+
+            var distanceMs = rightTime - leftTime;
+            return distanceMs >= -before.TotalMilliseconds && distanceMs <= after.TotalMilliseconds;
+        };
     }
 
-    private bool Keeps(bool isLeft) => _clause.Kind == "OUTER" || _clause.Kind == (isLeft ? "LEFT" : "RIGHT");
+    private bool Keeps(bool isLeft) => _clause.Kind switch
+    {
+        "OUTER" => true,
+        "LEFT" => isLeft,
+        "RIGHT" => !isLeft,
+        _ => false,
+    };
 
     private async Task<bool> HoldsLeftAsync() => _functions.Dialect.Rules.ReordersJoins && await _left.CountAsync() < await _right.CountAsync();
 
     private async Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> SplitAsync(bool keepsPartitions, CancellationToken cancellation)
     {
         var holdsLeft = await HoldsLeftAsync();
+        var buildSide = holdsLeft ? _left : _right;
+        var probeSide = holdsLeft ? _right : _left;
         var table = new HeldSide(holdsLeft, _run.Hold());
-        table.Fill(await Parts.ListAsync(holdsLeft ? _left : _right, table.Held, _run), this);
-        var streamed = holdsLeft ? _right : _left;
+        table.Fill(await Parts.ListAsync(buildSide, table.Held, _run), this);
 
-        // The held rows without a partner are known only when all other rows were read, so they need one reader.
-        var parts = Keeps(holdsLeft) ? [streamed.Read()] : await streamed.SplitAsync(keepsPartitions, cancellation);
+        // The unmatched build rows are known only after the whole probe side was read, so they need a single reader.
+        var parts = Keeps(holdsLeft) ? [probeSide.Read()] : await probeSide.SplitAsync(keepsPartitions, cancellation);
         table.Readers = parts.Count;
         return [.. parts.Select(part => JoinAsync(part, table, cancellation))];
     }
@@ -150,39 +196,47 @@ internal sealed partial class HashJoin
     private async IAsyncEnumerable<object?[]> JoinAsync(
         IAsyncEnumerable<object?[]> part, HeldSide table, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        using var leaving = table;
-        var noLeft = new object?[_left.Scope.Columns.Count];
-        var noRight = new object?[_right.Scope.Columns.Count];
-        var isJoined = Keeps(table.IsLeft) ? new bool[table.Rows.Count] : null;
+        using var readerLease = table;
+        var leftNulls = new object?[_left.Scope.Columns.Count];
+        var rightNulls = new object?[_right.Scope.Columns.Count];
+        var isMatched = Keeps(table.IsLeft) ? new bool[table.Rows.Count] : null;
         var key = new object?[_equal.Count];
-        var keepsStreamed = Keeps(!table.IsLeft);
+        var keepsUnmatchedProbeRows = Keeps(!table.IsLeft);
         await foreach (var row in part)
         {
-            var hasPartner = false;
-            for (var index = TryKey(row, !table.IsLeft, key) ? table.First(key) : -1; index >= 0; index = table.Next(index))
+            var hasMatch = false;
+            var hasKey = TryKey(row, !table.IsLeft, key);
+            var firstMatch = hasKey ? table.First(key) : -1;
+            for (var index = firstMatch; index >= 0; index = table.Next(index))
             {
                 cancellation.ThrowIfCancellationRequested();
-                var (left, right) = table.IsLeft ? (table.Rows[index], row) : (row, table.Rows[index]);
-                object?[] both = [.. left, .. right];
-                if (_isNear(left, right) && AllHold(_conditions, both, _run))
+                var left = table.IsLeft ? table.Rows[index] : row;
+                var right = table.IsLeft ? row : table.Rows[index];
+                object?[] joined = [.. left, .. right];
+                if (_isNear(left, right) && AllHold(_conditions, joined, _run))
                 {
-                    hasPartner = true;
-                    isJoined?[index] = true;
-                    yield return both;
+                    hasMatch = true;
+                    isMatched?[index] = true;
+                    yield return joined;
                 }
             }
 
-            if (keepsStreamed && !hasPartner)
+            if (keepsUnmatchedProbeRows && !hasMatch)
             {
-                yield return table.IsLeft ? [.. noLeft, .. row] : [.. row, .. noRight];
+                yield return table.IsLeft ? [.. leftNulls, .. row] : [.. row, .. rightNulls];
             }
         }
 
-        for (var index = 0; index < isJoined?.Length; index++)
+        if (isMatched is null)
         {
-            if (!isJoined[index])
+            yield break;
+        }
+
+        for (var index = 0; index < isMatched.Length; index++)
+        {
+            if (!isMatched[index])
             {
-                yield return table.IsLeft ? [.. table.Rows[index], .. noRight] : [.. noLeft, .. table.Rows[index]];
+                yield return table.IsLeft ? [.. table.Rows[index], .. rightNulls] : [.. leftNulls, .. table.Rows[index]];
             }
         }
     }
@@ -192,10 +246,11 @@ internal sealed partial class HashJoin
     {
         for (var i = 0; i < key.Length; i++)
         {
-            key[i] = Planner.Try(isLeft ? _equal[i].Left : _equal[i].Right, row);
+            var expression = isLeft ? _equal[i].Left : _equal[i].Right;
+            key[i] = Planner.Try(expression, row);
             if (key[i] is null)
             {
-                // The unmatched rows of an outer side are in the result.
+                // An outer side keeps its unmatched rows, so they do not count as dropped.
                 if (!Keeps(isLeft))
                 {
                     _run.Report(RowProblems.TakeFailure(row, null));
@@ -208,8 +263,8 @@ internal sealed partial class HashJoin
         return true;
     }
 
-    /// <summary>The rows in memory. Those with equal keys form a chain in their order. Each reader disposes it once.</summary>
-    private sealed class HeldSide(bool isLeft, Run.Holding held) : IDisposable
+    /// <summary>The build side. Rows with equal keys form a chain, in input order. Each reader disposes it once.</summary>
+    private sealed class HeldSide(bool isLeft, Run.Holding reservation) : IDisposable
     {
         private readonly Dictionary<object?[], int> _first = new(RowEqualityComparer.Instance);
         private int[] _next = [];
@@ -217,7 +272,7 @@ internal sealed partial class HashJoin
 
         public bool IsLeft => isLeft;
 
-        public Run.Holding Held => held;
+        public Run.Holding Held => reservation;
 
         public List<object?[]> Rows { get; private set; } = [];
 
@@ -233,7 +288,12 @@ internal sealed partial class HashJoin
                 if (join.TryKey(rows[index], isLeft, key))
                 {
                     _next[index] = First(key);
-                    held.Grow(_next[index] < 0 ? Sizes.Entry + Sizes.Of(key) : 0);
+                    var isNewKey = _next[index] < 0;
+                    if (isNewKey)
+                    {
+                        reservation.Grow(Sizes.Entry + Sizes.Of(key));
+                    }
+
                     _first[key] = index;
                 }
             }
@@ -247,7 +307,7 @@ internal sealed partial class HashJoin
         {
             if (Interlocked.Increment(ref _done) == Readers)
             {
-                held.Dispose();
+                reservation.Dispose();
             }
         }
     }

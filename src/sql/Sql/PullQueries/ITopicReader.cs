@@ -32,7 +32,7 @@ internal interface ITopicReader
         Task.FromResult<IReadOnlyList<IAsyncEnumerable<StoredRecord>>>([ReadAsync(source, null, cancellation)]);
 
     /// <summary>Whether a topic has a key index now.</summary>
-    /// <param name="key">One that the query reads, so that no other partition has to respond.</param>
+    /// <param name="key">A key that the query reads, so that only its partition has to respond.</param>
     Task<bool> HasKeyIndexAsync(string topic, byte[] key, CancellationToken cancellation) => Task.FromResult(false);
 
     /// <summary>As <see cref="ReadAsync"/> for exactly these keys, through the topic's key index. A table's records have their order.</summary>
@@ -45,12 +45,12 @@ internal interface ITopicReader
     /// <summary>Estimates how many records <see cref="SplitAsync"/> returns, so that a join can keep its smaller side in memory.</summary>
     Task<long> CountAsync(Source source, RecordRange range, CancellationToken cancellation) => Task.FromResult(0L);
 
-    /// <summary>The records of a table's topic that the last read has passed over for lack of a key; null for none.</summary>
+    /// <summary>The records of a table's topic that the last read skipped because they have no key; null for none.</summary>
     KeylessRecords? FindKeyless(Source table) => null;
 }
 
-/// <param name="Partition">That of the last one.</param>
-/// <param name="Offset">That of the last one.</param>
+/// <param name="Partition">The partition of the last such record.</param>
+/// <param name="Offset">The offset of the last such record.</param>
 internal sealed record KeylessRecords(long Count, int Partition, long Offset);
 
 /// <summary>The records of a stream that can satisfy the conditions of a query.</summary>

@@ -13,25 +13,49 @@ internal sealed class JoinedPair(FromNode left, FromNode right, JoinClause claus
     {
         var keepsLeft = clause.Kind is "LEFT" or "OUTER";
         var keepsRight = clause.Kind is "RIGHT" or "OUTER";
-        var reorders = functions.Dialect.Rules.ReordersJoins;
-        List<Expression> ofLeft = [], ofRight = [], ofJoin = [], after = [];
+        var reordersJoins = functions.Dialect.Rules.ReordersJoins;
+        var isInnerJoin = !keepsLeft && !keepsRight;
+        List<Expression> leftFilters = [];
+        List<Expression> rightFilters = [];
+        List<Expression> joinConditions = [];
+        List<Expression> resultFilters = [];
 
-        // WHERE cannot filter a side whose missing rows become nulls, and ON cannot filter a side whose rows are all kept.
+        // WHERE cannot be pushed down to a side whose missing rows become nulls.
         foreach (var condition in conditions)
         {
-            var stage = left.Decides(condition) && !keepsRight ? ofLeft
-                : right.Decides(condition) && !keepsLeft ? ofRight
-                : reorders && !keepsLeft && !keepsRight ? ofJoin
-                : after;
-            stage.Add(condition);
+            if (left.Decides(condition) && !keepsRight)
+            {
+                leftFilters.Add(condition);
+            }
+            else if (right.Decides(condition) && !keepsLeft)
+            {
+                rightFilters.Add(condition);
+            }
+            else if (reordersJoins && isInnerJoin)
+            {
+                joinConditions.Add(condition);
+            }
+            else
+            {
+                resultFilters.Add(condition);
+            }
         }
 
+        // ON cannot be pushed down to a side whose rows are all kept.
         foreach (var condition in on)
         {
-            var stage = reorders && left.Decides(condition) && !keepsLeft ? ofLeft
-                : reorders && right.Decides(condition) && !keepsRight ? ofRight
-                : ofJoin;
-            stage.Add(condition);
+            if (reordersJoins && left.Decides(condition) && !keepsLeft)
+            {
+                leftFilters.Add(condition);
+            }
+            else if (reordersJoins && right.Decides(condition) && !keepsRight)
+            {
+                rightFilters.Add(condition);
+            }
+            else
+            {
+                joinConditions.Add(condition);
+            }
         }
 
         if (right.Lateral is not null && keepsRight)
@@ -40,9 +64,18 @@ internal sealed class JoinedPair(FromNode left, FromNode right, JoinClause claus
                 SqlError.InvalidColumnReference, "a LATERAL query that reads the left side cannot be in a RIGHT or FULL join; use JOIN or LEFT JOIN");
         }
 
-        var rows = right.Lateral is { } outer
-            ? HashJoin.Lateral(left.Filter(ofLeft), right.Filter(ofRight), outer, keepsLeft, ofJoin, functions, run)
-            : new HashJoin(left.Filter(ofLeft), right.Filter(ofRight), clause, ofJoin, functions, run).Rows;
-        return Where(rows, after, functions, run);
+        var leftRows = left.Filter(leftFilters);
+        var rightRows = right.Filter(rightFilters);
+        Relation joined;
+        if (right.Lateral is { } outer)
+        {
+            joined = HashJoin.Lateral(leftRows, rightRows, outer, keepsLeft, joinConditions, functions, run);
+        }
+        else
+        {
+            joined = new HashJoin(leftRows, rightRows, clause, joinConditions, functions, run).Rows;
+        }
+
+        return Where(joined, resultFilters, functions, run);
     }
 }

@@ -27,40 +27,74 @@ internal sealed class JoinedSet : FromNode
     }
 
     /// <param name="on">The parts of the join condition, with their names resolved.</param>
-    public static FromNode Of(IReadOnlyList<FromNode> nodes, IEnumerable<Expression> on, FunctionCatalog functions, Run run) =>
-        nodes is [var only]
-            ? only
-            : new JoinedSet(
-                [.. nodes.SelectMany(node => node is JoinedSet set ? set._members : [node])],
-                [.. nodes.OfType<JoinedSet>().SelectMany(set => set._on), .. on],
-                functions,
-                run);
+    public static FromNode Of(IReadOnlyList<FromNode> nodes, IEnumerable<Expression> on, FunctionCatalog functions, Run run)
+    {
+        if (nodes.Count == 1)
+        {
+            return nodes[0];
+        }
+
+        var members = new List<FromNode>();
+        var conditions = new List<Expression>();
+        foreach (var node in nodes)
+        {
+            if (node is JoinedSet nested)
+            {
+                members.AddRange(nested._members);
+                conditions.AddRange(nested._on);
+            }
+            else
+            {
+                members.Add(node);
+            }
+        }
+
+        conditions.AddRange(on);
+        return new JoinedSet(members, conditions, functions, run);
+    }
 
     public override Relation Filter(IReadOnlyList<Expression> conditions)
     {
-        List<Expression> open = [.. _on, .. conditions];
-        var waiting = _members[1..];
-        var rows = _members[0].Filter(Take(_members[0].Decides));
-        while (waiting.Count > 0)
+        List<Expression> pendingConditions = [.. _on, .. conditions];
+        var remaining = _members[1..];
+        var rows = _members[0].Filter(TakeConditions(_members[0].Decides));
+        while (remaining.Count > 0)
         {
-            var known = rows.Scope;
-            var ready = waiting.FindAll(member => member.Lateral?.Arguments.SelectMany(Names.ColumnsOf).All(known.Has) ?? true);
-            var next = ready.Find(member => open.Exists(condition => HashJoin.SidesOf(condition, known, member.Scope) is not null)) ?? ready[0];
-            waiting.Remove(next);
-            var right = next.Filter(Take(next.Decides));
-            var on = Take(condition => Names.ColumnsOf(condition).TrueForAll(column => known.Has(column) || next.Scope.Has(column)));
-            rows = next.Lateral is { } outer
-                ? HashJoin.Lateral(rows, right, outer, keepsLeft: false, on, _functions, _run)
-                : new HashJoin(rows, right, Inner, on, _functions, _run).Rows;
+            var joinedScope = rows.Scope;
+            var next = ChooseNextMember(remaining, joinedScope, pendingConditions);
+            remaining.Remove(next);
+            var right = next.Filter(TakeConditions(next.Decides));
+            var on = TakeConditions(condition => Names.ColumnsOf(condition).TrueForAll(column => joinedScope.Has(column) || next.Scope.Has(column)));
+            if (next.Lateral is { } outer)
+            {
+                rows = HashJoin.Lateral(rows, right, outer, keepsLeft: false, on, _functions, _run);
+            }
+            else
+            {
+                rows = new HashJoin(rows, right, Inner, on, _functions, _run).Rows;
+            }
         }
 
         return rows with { Selectable = Selectable };
 
-        List<Expression> Take(Predicate<Expression> isWanted)
+        List<Expression> TakeConditions(Predicate<Expression> isWanted)
         {
-            var taken = open.FindAll(isWanted);
-            open.RemoveAll(isWanted);
+            var taken = pendingConditions.FindAll(isWanted);
+            pendingConditions.RemoveAll(isWanted);
             return taken;
         }
+    }
+
+    /// <summary>Prefers a member that has an equality with those joined so far, to avoid a cross product.</summary>
+    private static FromNode ChooseNextMember(List<FromNode> members, Scope joinedScope, List<Expression> conditions)
+    {
+        var candidates = members.FindAll(HasLateralInputs);
+        return candidates.Find(HasJoinKey) ?? candidates[0];
+
+        bool HasLateralInputs(FromNode member) =>
+            member.Lateral is null || member.Lateral.Arguments.SelectMany(Names.ColumnsOf).All(joinedScope.Has);
+
+        bool HasJoinKey(FromNode member) =>
+            conditions.Exists(condition => HashJoin.SidesOf(condition, joinedScope, member.Scope) is not null);
     }
 }

@@ -23,8 +23,14 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
     public IReadOnlyList<byte[]>? Find(bool isFilledHere)
     {
         // With schema ids, or if other programs write the topic, the same key may have several encodings.
-        var isPlain = source.KeyFormat == "KAFKA" || (isFilledHere && source.KeyFormat is ("JSON" or "DELIMITED"));
-        return source.IsTable && source.Keys.Count > 0 && isPlain ? Encode() : null;
+        var hasOneEncoding = source.KeyFormat switch
+        {
+            "KAFKA" => true,
+            "JSON" or "DELIMITED" => isFilledHere,
+            _ => false,
+        };
+        var isKeyedTable = source.IsTable && source.Keys.Count > 0;
+        return isKeyedTable && hasOneEncoding ? Encode() : null;
     }
 
     /// <summary>As <see cref="Find"/>, for the key index of a stream or table: only where any producer writes equal values as equal bytes.</summary>
@@ -37,7 +43,9 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
 
         try
         {
-            return Encode() is [_, ..] keys && keys.TrueForAll(key => key.Length <= KeyIndexes.MaxKeyBytes) ? keys : null;
+            var keys = Encode();
+            var fitsIndex = keys is { Count: > 0 } && keys.TrueForAll(key => key.Length <= KeyIndexes.MaxKeyBytes);
+            return fitsIndex ? keys : null;
         }
         catch (SqlException)
         {
@@ -57,11 +65,28 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
             return true;
         }
 
-        return source is { Window: null, Keys: [var only] } && only.Type == SqlType.String
-            && !Run.IsOff(functions.Settings, "ksql.query.pull.range.scan.enabled")
-            && conditions.Count(condition => condition is Binary { Operator: "<" or "<=" or ">" or ">=" } range
-                && ((IsColumn(range.Left, only) && Value(range.Right, only.Type) is not null)
-                    || (IsColumn(range.Right, only) && Value(range.Left, only.Type) is not null))) == 1;
+        if (source is not { Window: null, Keys: [var keyColumn] } || keyColumn.Type != SqlType.String)
+        {
+            return false;
+        }
+
+        var allowsRangeScans = !Run.IsOff(functions.Settings, "ksql.query.pull.range.scan.enabled");
+        return allowsRangeScans && conditions.Count(condition => IsRangeBound(condition, keyColumn)) == 1;
+    }
+
+    private bool IsRangeBound(Expression condition, Column column) =>
+        condition is Binary { Operator: "<" or "<=" or ">" or ">=" } comparison
+        && FindComparedValue(comparison, column) is not null;
+
+    /// <returns>Null unless the column is on one side of the comparison, and a key value on the other.</returns>
+    private object? FindComparedValue(Binary comparison, Column column)
+    {
+        if (IsColumn(comparison.Left, column) && Value(comparison.Right, column.Type) is { } value)
+        {
+            return value;
+        }
+
+        return IsColumn(comparison.Right, column) ? Value(comparison.Left, column.Type) : null;
     }
 
     private List<byte[]>? Encode()
@@ -70,9 +95,13 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
         foreach (var column in source.Keys)
         {
             var values = conditions.Select(condition => ValuesOf(condition, column)).FirstOrDefault(values => values is not null);
+            if (values is null || keys.Count * values.Count > MaxKeys)
+            {
+                return null;
+            }
 
-            // All bytes that are no UTF-8 are read as U+FFFD.
-            if (values is null || keys.Count * values.Count > MaxKeys || values.Exists(value => value is string text && text.Contains('\uFFFD')))
+            // Any invalid UTF-8 is read as U+FFFD, so such a string matches keys with many different bytes.
+            if (values.Exists(value => value is string text && text.Contains('\uFFFD')))
             {
                 return null;
             }
@@ -94,15 +123,16 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
     private static bool IsOfRow(Expression expression) => expression.All.Any(part => part is ColumnReference or Computed or Lambda or SubQuery);
 
     /// <summary>The value as a key column has it; null unless the type is one whose equal values have equal bytes.</summary>
-    private object? AsKey(object? value, SqlType own, SqlType type) => AsRecordKey(value, functions.Dialect.RecordTypeOf(own), type);
+    private object? AsKey(object? value, SqlType valueType, SqlType keyType) => AsRecordKey(value, functions.Dialect.RecordTypeOf(valueType), keyType);
 
-    private static object? AsRecordKey(object? value, SqlType own, SqlType type) => value switch
+    private static object? AsRecordKey(object? value, SqlType valueType, SqlType keyType) => value switch
     {
-        string when type == SqlType.String && own == type => value,
-        int or long when own != SqlType.Integer && own != SqlType.Bigint => own == type ? value : null,
-        int or long when type == SqlType.Bigint => Convert.ToInt64(value, null),
-        int or long when type == SqlType.Integer && Convert.ToInt64(value, null) is >= int.MinValue and <= int.MaxValue and var number => (int)number,
-        bool or byte[] when own == type => value,
+        string when keyType == SqlType.String && valueType == keyType => value,
+        int or long when valueType != SqlType.Integer && valueType != SqlType.Bigint => valueType == keyType ? value : null,
+        int or long when keyType == SqlType.Bigint => Convert.ToInt64(value, null),
+        int when keyType == SqlType.Integer => value,
+        long number when keyType == SqlType.Integer && number is >= int.MinValue and <= int.MaxValue => (int)number,
+        bool or byte[] when valueType == keyType => value,
         _ => null,
     };
 
@@ -115,22 +145,35 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
     {
         switch (condition)
         {
-            case Binary { Operator: "=" } equal when IsColumn(equal.Left, column) && Value(equal.Right, column.Type) is { } value:
-                return [value];
-            case Binary { Operator: "=" } equal when IsColumn(equal.Right, column) && Value(equal.Left, column.Type) is { } value:
+            case Binary { Operator: "=" } equality when FindComparedValue(equality, column) is { } value:
                 return [value];
             case Binary { Operator: "OR" } either when ValuesOf(either.Left, column) is { } left && ValuesOf(either.Right, column) is { } right:
                 return Different(left.Concat(right));
             case In list when IsColumn(list.Value, column):
                 var values = list.Values.Select(expression => Value(expression, column.Type)).ToList();
                 return values.Contains(null) ? null : Different(values!);
-            case Quantified { Operator: "=", IsAll: false } any when IsColumn(any.Value, column) && !IsOfRow(any.Array)
-                && Constant(any.Array, new ArrayType(column.Type)) is { Type: ArrayType array } items && items.Evaluate([]) is List<object?> all:
-                var keys = all.ConvertAll(item => AsKey(item, array.Item, column.Type));
-                return keys.Contains(null) ? null : Different(keys!);
+            case Quantified { Operator: "=", IsAll: false } any when IsColumn(any.Value, column):
+                return EvaluateKeyArray(any.Array, column.Type);
             default:
                 return null;
         }
+    }
+
+    private List<object>? EvaluateKeyArray(Expression expression, SqlType keyType)
+    {
+        if (IsOfRow(expression))
+        {
+            return null;
+        }
+
+        var constant = Constant(expression, new ArrayType(keyType));
+        if (constant is not { Type: ArrayType arrayType } || constant.Evaluate([]) is not List<object?> items)
+        {
+            return null;
+        }
+
+        var keys = items.ConvertAll(item => AsKey(item, arrayType.Item, keyType));
+        return keys.Contains(null) ? null : Different(keys!);
     }
 
     /// <summary>A value that the dialect has marked as a constant. One without a type gets the given one.</summary>
@@ -151,10 +194,16 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
 
         if (functions.Dialect.Rules.MarksConstants)
         {
-            // Beside a number with a fraction, a text in the list of IN need not be of the column's type.
-            var canCast = type == SqlType.String || type == SqlType.Bytes
-                || expression is not Literal { Value: string text } || long.TryParse(text, null, out _);
-            return canCast && Constant(expression, type) is { Type: { } own } constant ? AsKey(constant.Evaluate([]), own, type) : null;
+            // If an IN list also has a number with a fraction, a string in it need not be of the column's type.
+            var acceptsAnyText = type == SqlType.String || type == SqlType.Bytes;
+            var isNonIntegerText = expression is Literal { Value: string text } && !long.TryParse(text, null, out _);
+            var canCast = acceptsAnyText || !isNonIntegerText;
+            if (!canCast || Constant(expression, type) is not { Type: { } constantType } constant)
+            {
+                return null;
+            }
+
+            return AsKey(constant.Evaluate([]), constantType, type);
         }
 
         // A scan calls a function such as RANDOM for each row of a stream. TO_BYTES is the only way to write bytes.
@@ -165,9 +214,14 @@ internal sealed class KeyFinder(Source source, string name, IReadOnlyList<Expres
 
         var value = _compiler.Compile(expression);
         var common = value.Type is null ? null : Casts.Common(value.Type, type);
-        var isExact = common is not null && (common != SqlType.Double || type == SqlType.Double);
+        var losesPrecision = common == SqlType.Double && type != SqlType.Double;
+        if (common is null || losesPrecision)
+        {
+            return null;
+        }
 
         // A double zero has two encodings: 0.0 and -0.0.
-        return isExact && Planner.Try(value.As(type), []) is { } found and not 0.0 ? found : null;
+        var keyValue = Planner.Try(value.As(type), []);
+        return keyValue is 0.0 ? null : keyValue;
     }
 }

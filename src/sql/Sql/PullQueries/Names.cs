@@ -8,13 +8,16 @@ internal static class Names
 {
     /// <summary>As <see cref="ExpressionRewriter.Replace"/>, but skips references to lambda parameters, which look like columns.</summary>
     public static Expression ReplaceColumns(this Expression expression, Func<Expression, Expression?> replace) =>
-        expression.Replace(part => part is Lambda lambda
-            ? lambda with
+        expression.Replace(part =>
+        {
+            if (part is not Lambda lambda)
             {
-                Body = lambda.Body.ReplaceColumns(inner =>
-                    inner is ColumnReference { Source: null } reference && lambda.Parameters.Contains(reference.Name) ? inner : replace(inner))
+                return replace(part);
             }
-            : replace(part));
+
+            var body = lambda.Body.ReplaceColumns(inner => IsParameterOf(lambda, inner) ? inner : replace(inner));
+            return lambda with { Body = body };
+        });
 
     /// <summary>The columns that an expression names.</summary>
     public static List<ColumnReference> ColumnsOf(Expression expression)
@@ -40,7 +43,14 @@ internal static class Names
 
     /// <summary>The same expression, with the source of each column in its name.</summary>
     public static Expression Qualified(this Scope scope, Expression expression) => expression.ReplaceColumns(part =>
-        part is ColumnReference reference && scope.TryFind(reference) is { } column ? reference with { Source = column.Source } : null);
+    {
+        if (part is not ColumnReference reference || scope.TryFind(reference) is not { } column)
+        {
+            return null;
+        }
+
+        return reference with { Source = column.Source };
+    });
 
     /// <summary>Replaces certain calls with references to columns. Equivalent calls get the same column.</summary>
     /// <param name="calls">Gets the calls. The column of each is named by the prefix and its index.</param>
@@ -49,11 +59,16 @@ internal static class Names
         var texts = new List<string>();
         for (var i = 0; i < values.Count; i++)
         {
-            values[i] = values[i].Replace(part => part is Call call && isWanted(call) ? new ColumnReference(null, $"{prefix}{IndexOf(call)}") : null);
+            values[i] = values[i].Replace(ReplaceCallWithColumn);
         }
 
-        int IndexOf(Call call)
+        Expression? ReplaceCallWithColumn(Expression part)
         {
+            if (part is not Call call || !isWanted(call))
+            {
+                return null;
+            }
+
             var text = scope.TextOf(call);
             if (!texts.Contains(text))
             {
@@ -61,7 +76,7 @@ internal static class Names
                 calls.Add(call);
             }
 
-            return texts.IndexOf(text);
+            return new ColumnReference(null, $"{prefix}{texts.IndexOf(text)}");
         }
     }
 
@@ -70,12 +85,25 @@ internal static class Names
     {
         // A long chain of ANDs is a left-deep tree. Use a loop, to avoid one level of recursion per part.
         var parts = new Stack<Expression>();
-        while (condition is Binary { Operator: "AND" } both)
+        while (condition is Binary { Operator: "AND" } conjunction)
         {
-            parts.Push(both.Right);
-            condition = both.Left;
+            parts.Push(conjunction.Right);
+            condition = conjunction.Left;
         }
 
-        return condition is null ? [] : parts.Count == 0 ? [condition] : PartsOf(condition).Concat(parts.SelectMany(PartsOf));
+        if (condition is null)
+        {
+            return [];
+        }
+
+        if (parts.Count == 0)
+        {
+            return [condition];
+        }
+
+        return PartsOf(condition).Concat(parts.SelectMany(PartsOf));
     }
+
+    private static bool IsParameterOf(Lambda lambda, Expression expression) =>
+        expression is ColumnReference { Source: null } reference && lambda.Parameters.Contains(reference.Name);
 }

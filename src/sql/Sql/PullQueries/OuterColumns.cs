@@ -4,8 +4,8 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.PullQueries;
 
 /// <summary>The columns of the outer query that a correlated subquery uses. Their values change with each evaluation.</summary>
-/// <param name="further">The columns of the next query further out.</param>
-internal sealed class OuterColumns(Scope scope, OuterColumns? further)
+/// <param name="parent">The columns of the next query further out.</param>
+internal sealed class OuterColumns(Scope scope, OuterColumns? parent)
 {
     private readonly List<(string Text, Expression Argument, SqlType Type)> _used = [];
 
@@ -33,17 +33,24 @@ internal sealed class OuterColumns(Scope scope, OuterColumns? further)
             return Parameter(new ColumnReference(column.Source, column.Name), column.Type);
         }
 
-        return further?.Find(reference) is { } outer ? Parameter(outer, outer.Compile([]).Type!) : null;
+        if (parent?.Find(reference) is not { } outer)
+        {
+            return null;
+        }
+
+        return Parameter(outer, outer.Compile([]).Type!);
     }
 
-    /// <param name="home">The outer columns of the query that names these rows. It and those around it are not affected.</param>
+    /// <param name="home">
+    /// The outer columns of the query whose WITH defines the rows. That query and the enclosing ones are not affected.
+    /// </param>
     public void MarkRowsChanging(OuterColumns? home)
     {
         Uses++;
         if (this != home)
         {
             ReadsChangingRows = true;
-            further?.MarkRowsChanging(home);
+            parent?.MarkRowsChanging(home);
         }
     }
 

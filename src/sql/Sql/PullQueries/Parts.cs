@@ -23,11 +23,11 @@ internal static class Parts
     /// <summary>The rows of all parts as they come. Those of one partition keep their order.</summary>
     public static async IAsyncEnumerable<object?[]> GatherAsync(Split split, Run run)
     {
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(run.Cancellation);
-        var parts = await split(keepsPartitions: true, ending.Token);
-        if (parts is [var only])
+        using var stopSource = CancellationTokenSource.CreateLinkedTokenSource(run.Cancellation);
+        var parts = await split(keepsPartitions: true, stopSource.Token);
+        if (parts is [var onlyPart])
         {
-            await foreach (var row in only)
+            await foreach (var row in onlyPart)
             {
                 yield return row;
             }
@@ -36,7 +36,7 @@ internal static class Parts
         }
 
         var rows = Channel.CreateBounded<object?[]?>(new BoundedChannelOptions(Ahead) { SingleReader = true });
-        var reading = FillAsync(parts, rows.Writer, run, ending);
+        var reading = FillAsync(parts, rows.Writer, run, stopSource);
         try
         {
             await foreach (var row in rows.Reader.ReadAllAsync(CancellationToken.None))
@@ -51,7 +51,7 @@ internal static class Parts
         }
         finally
         {
-            await ending.CancelAsync();
+            await stopSource.CancelAsync();
             await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
@@ -59,29 +59,29 @@ internal static class Parts
     /// <summary>Computes a result for each part.</summary>
     /// <returns>At least one result, in the order of the parts.</returns>
     public static Task<T[]> ReduceAsync<T>(Relation rows, Func<IAsyncEnumerable<object?[]>, Task<T>> reduce, Run run) =>
-        ReducePartsAsync(ending => rows.SplitAsync(keepsPartitions: false, ending), reduce, run);
+        ReducePartsAsync(cancellation => rows.SplitAsync(keepsPartitions: false, cancellation), reduce, run);
 
     /// <summary>Computes a result for each part of some batches.</summary>
     /// <returns>At least one result, in the order of the parts.</returns>
     public static Task<T[]> ReduceAsync<T>(BatchSplit batches, Func<IAsyncEnumerable<Batch>, Task<T>> reduce, Run run) =>
-        ReducePartsAsync(ending => batches(keepsPartitions: false, ending), reduce, run);
+        ReducePartsAsync(cancellation => batches(keepsPartitions: false, cancellation), reduce, run);
 
     /// <summary>Reads all rows into memory.</summary>
-    public static async Task<List<object?[]>> ListAsync(Relation rows, Run.Holding held, Run run)
+    public static async Task<List<object?[]>> ListAsync(Relation rows, Run.Holding reservation, Run run)
     {
-        var lists = await ReduceAsync(rows, KeepAsync, run);
+        var lists = await ReduceAsync(rows, LoadPartAsync, run);
         return lists is [var only] ? only : [.. lists.SelectMany(list => list)];
 
-        async Task<List<object?[]>> KeepAsync(IAsyncEnumerable<object?[]> part)
+        async Task<List<object?[]>> LoadPartAsync(IAsyncEnumerable<object?[]> part)
         {
-            var kept = new List<object?[]>();
+            var partRows = new List<object?[]>();
             await foreach (var row in part)
             {
-                held.Add(row);
-                kept.Add(row);
+                reservation.Add(row);
+                partRows.Add(row);
             }
 
-            return kept;
+            return partRows;
         }
     }
 
@@ -103,38 +103,45 @@ internal static class Parts
     private static async Task<T[]> ReducePartsAsync<TItem, T>(
         Func<CancellationToken, Task<IReadOnlyList<IAsyncEnumerable<TItem>>>> split, Func<IAsyncEnumerable<TItem>, Task<T>> reduce, Run run)
     {
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(run.Cancellation);
-        var parts = await split(ending.Token);
-        return parts.Count > 1 ? await AllAsync(parts, reduce, ending) : [await reduce(parts.Count == 0 ? AsyncEnumerable.Empty<TItem>() : parts[0])];
+        using var stopSource = CancellationTokenSource.CreateLinkedTokenSource(run.Cancellation);
+        var parts = await split(stopSource.Token);
+        if (parts.Count > 1)
+        {
+            return await AllAsync(parts, reduce, stopSource);
+        }
+
+        var onlyPart = parts.Count == 0 ? AsyncEnumerable.Empty<TItem>() : parts[0];
+        return [await reduce(onlyPart)];
     }
 
     private static async Task FillAsync(
-        IReadOnlyList<IAsyncEnumerable<object?[]>> parts, ChannelWriter<object?[]?> rows, Run run, CancellationTokenSource ending)
+        IReadOnlyList<IAsyncEnumerable<object?[]>> parts, ChannelWriter<object?[]?> rows, Run run, CancellationTokenSource stopSource)
     {
         try
         {
-            await AllAsync(parts, CopyAsync, ending);
+            await AllAsync(parts, CopyPartAsync, stopSource);
         }
         finally
         {
             rows.Complete();
         }
 
-        async Task<bool> CopyAsync(IAsyncEnumerable<object?[]> part)
+        async Task<bool> CopyPartAsync(IAsyncEnumerable<object?[]> part)
         {
             await foreach (var row in part)
             {
                 var slots = Sizes.Of(row) / SlotBytes;
                 if (slots == 0)
                 {
-                    await rows.WriteAsync(row, ending.Token);
+                    await rows.WriteAsync(row, stopSource.Token);
                     continue;
                 }
 
                 run.Memory.Add(slots * SlotBytes);
-                for (var slot = 0; slot <= Math.Min(slots, Ahead); slot++)
+                await rows.WriteAsync(row, stopSource.Token);
+                for (var slot = 0; slot < Math.Min(slots, Ahead); slot++)
                 {
-                    await rows.WriteAsync(slot == 0 ? row : null, ending.Token);
+                    await rows.WriteAsync(null, stopSource.Token);
                 }
 
                 run.Memory.Add(-slots * SlotBytes);
@@ -146,7 +153,7 @@ internal static class Parts
 
     /// <remarks>Throws the error of a part that failed. The parts that it has ended count as cancelled, and not as failed.</remarks>
     private static Task<T[]> AllAsync<TItem, T>(
-        IReadOnlyList<IAsyncEnumerable<TItem>> parts, Func<IAsyncEnumerable<TItem>, Task<T>> read, CancellationTokenSource ending) =>
+        IReadOnlyList<IAsyncEnumerable<TItem>> parts, Func<IAsyncEnumerable<TItem>, Task<T>> read, CancellationTokenSource stopSource) =>
         Task.WhenAll(parts.Select(part => ServiceThreads.Inherited.Run(async () =>
         {
             try
@@ -155,7 +162,7 @@ internal static class Parts
             }
             catch
             {
-                await ending.CancelAsync();
+                await stopSource.CancelAsync();
                 throw;
             }
         })));

@@ -29,12 +29,9 @@ internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<
     /// <exception cref="SqlException">The query is invalid, or its source cannot be queried.</exception>
     public PullQueryResult Plan(QueryExpression query)
     {
-        if (!functions.Dialect.Rules.ReadsAllTables && IsPlain(query, out var select)
-            && sourceOf(select!.From) is { IsTable: true, IsReadOnly: false } table && !isFilledHere(table))
+        if (!functions.Dialect.Rules.ReadsAllTables && FindKsqlPullSelect(query) is { } select)
         {
-            throw new SqlException(
-                $"No query keeps the rows of `{table.Name}`, so they cannot be looked up. Run CREATE TABLE QUERYABLE_{table.Name} AS SELECT * FROM "
-                    + $"{table.Name}; and ask that table.");
+            CheckIsQueryable(sourceOf(select.From));
         }
 
         if (query.Limit is not null && Run.IsOff(functions.Settings, Limits))
@@ -43,48 +40,65 @@ internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<
         }
 
         var result = Plan(query, new PlannerScope(ImmutableDictionary<string, SharedRows>.Empty, null));
-        return new PullQueryResult(
-            [.. result.Selectable.Select(column => new PullQueryColumn(column.Label ?? column.Name, column.Type, result.Keys.Contains(column.Name)))],
-            ReadAsync(result),
-            run.Dropped)
-        {
-            Sources = _sources,
-        };
+        var columns = result.Selectable.Select(
+            column => new PullQueryColumn(column.Label ?? column.Name, column.Type, result.Keys.Contains(column.Name)));
+        return new PullQueryResult([.. columns], ReadAsync(result), run.Dropped) { Sources = _sources };
     }
 
-    public Relation Plan(QueryExpression query, PlannerScope around)
+    public Relation Plan(QueryExpression query, PlannerScope scope)
     {
-        around = With(query, around);
+        scope = With(query, scope);
         var limit = query.Limit ?? functions.Dialect.Count(query.LimitValue);
         var offset = query.Offset ?? functions.Dialect.Count(query.OffsetValue);
-        var selects = new SelectPlanner(this, around, functions, run);
+        var selects = new SelectPlanner(this, scope, functions, run);
         if (query.Branches is [{ Select: { } only }])
         {
             return selects.Plan(only, query.OrderBy, limit, offset);
         }
 
-        var all = query.Branches.Skip(1).Aggregate(
-            Plan(query.Branches[0], around), (result, branch) => SetOperation.Of(result, Plan(branch, around), branch.Operator, functions, run));
-        return query.OrderBy.Count == 0 && limit is null && offset is null
-            ? all
-            : selects.Plan(functions.Dialect.Rules.HasStandardNames ? all.Named([]) : all, Everything, query.OrderBy, limit, offset);
+        var combined = Plan(query.Branches[0], scope);
+        foreach (var branch in query.Branches.Skip(1))
+        {
+            combined = SetOperation.Of(combined, Plan(branch, scope), branch.Operator, functions, run);
+        }
+
+        if (query.OrderBy.Count == 0 && limit is null && offset is null)
+        {
+            return combined;
+        }
+
+        if (functions.Dialect.Rules.HasStandardNames)
+        {
+            combined = combined.Named([]);
+        }
+
+        return selects.Plan(combined, Everything, query.OrderBy, limit, offset);
     }
 
-    public Relation Plan(QueryBranch branch, PlannerScope around) =>
-        branch.Select is { } select ? new SelectPlanner(this, around, functions, run).Plan(select, [], null, null) : Plan(branch.Nested!, around);
+    public Relation Plan(QueryBranch branch, PlannerScope scope)
+    {
+        if (branch.Select is not { } select)
+        {
+            return Plan(branch.Nested!, scope);
+        }
+
+        return new SelectPlanner(this, scope, functions, run).Plan(select, orderBy: [], limit: null, offset: null);
+    }
 
     /// <summary>Plans the named queries of WITH.</summary>
-    public PlannerScope With(QueryExpression query, PlannerScope around)
+    public PlannerScope With(QueryExpression query, PlannerScope scope)
     {
         foreach (var (name, named) in query.With)
         {
-            var uses = around.Outer?.Uses;
-            var rows = (query.IsRecursive ? Recursion.Plan(name, named, this, around, functions, run) : null) ?? Plan(named, around);
-            var shared = new SharedRows(rows, run, isFixed: uses == around.Outer?.Uses, around.Outer);
-            around = around with { Queries = around.Queries.SetItem(name, shared) };
+            var outerUsesBefore = scope.Outer?.Uses;
+            var recursiveRows = query.IsRecursive ? Recursion.Plan(name, named, this, scope, functions, run) : null;
+            var rows = recursiveRows ?? Plan(named, scope);
+            var isCorrelated = scope.Outer?.Uses != outerUsesBefore;
+            var shared = new SharedRows(rows, run, isFixed: !isCorrelated, scope.Outer);
+            scope = scope with { Queries = scope.Queries.SetItem(name, shared) };
         }
 
-        return around;
+        return scope;
     }
 
     public SourceRows Read(SourceReference reference)
@@ -94,17 +108,34 @@ internal sealed class QueryPlanner(Func<SourceReference, Source> sourceOf, Func<
         return _sources[^1];
     }
 
-    /// <summary>Whether the query uses only features that ksqlDB's pull queries have.</summary>
-    private bool IsPlain(QueryExpression query, out Query? select)
+    private void CheckIsQueryable(Source source)
     {
-        select = query.Branches[0].Select;
-        return query is { With.Count: 0, Branches.Count: 1, OrderBy.Count: 0, Offset: null }
-            && select is { From.Query: null, Joins.Count: 0, GroupBy.Count: 0, Having: null, Window: null, IsDistinct: false }
-            && !select.Items.Select(item => item.Value)
-            .Append(select.Where)
-            .OfType<Expression>()
-            .SelectMany(value => value.All)
+        if (source is { IsTable: true, IsReadOnly: false } && !isFilledHere(source))
+        {
+            throw new SqlException(
+                $"No query keeps the rows of `{source.Name}`, so they cannot be looked up. Run CREATE TABLE QUERYABLE_{source.Name} AS SELECT * FROM "
+                    + $"{source.Name}; and ask that table.");
+        }
+    }
+
+    /// <returns>Null unless the query uses only features that ksqlDB's pull queries have.</returns>
+    private Query? FindKsqlPullSelect(QueryExpression query)
+    {
+        if (query is not { With.Count: 0, Branches.Count: 1, OrderBy.Count: 0, Offset: null })
+        {
+            return null;
+        }
+
+        var select = query.Branches[0].Select;
+        if (select is not { From.Query: null, Joins: [], GroupBy: [], Having: null, Window: null, IsDistinct: false })
+        {
+            return null;
+        }
+
+        var expressions = select.Items.Select(item => item.Value).Append(select.Where).OfType<Expression>();
+        var hasSubQueryOrAggregate = expressions.SelectMany(value => value.All)
             .Any(part => part is SubQuery || functions.IsAggregate(part));
+        return hasSubQueryOrAggregate ? null : select;
     }
 
     private async IAsyncEnumerable<object?[]> ReadAsync(Relation result, [EnumeratorCancellation] CancellationToken cancellation = default)

@@ -49,8 +49,8 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
     /// <param name="name">The name by which expressions qualify the columns; null for none.</param>
     public Relation As(string? name)
     {
-        ScopeColumn Renamed(ScopeColumn column) => column with { Source = name };
-        return this with { Scope = new Scope([.. Scope.Columns.Select(Renamed)]), Selectable = [.. Selectable.Select(Renamed)], Keys = [] };
+        ScopeColumn ApplyAlias(ScopeColumn column) => column with { Source = name };
+        return this with { Scope = new Scope([.. Scope.Columns.Select(ApplyAlias)]), Selectable = [.. Selectable.Select(ApplyAlias)], Keys = [] };
     }
 
     /// <summary>Renames the first columns of a star. Columns that would have the same name get a made-up one, and keep theirs as a label.</summary>
@@ -62,15 +62,18 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
             throw SqlError.Of(SqlError.InvalidColumnReference, $"the alias names {names.Count} columns, and its table has only {Selectable.Count}");
         }
 
-        var labels = Selectable.Select((column, index) => index < names.Count ? names[index] : column.Label ?? column.Name).ToList();
+        var remainingLabels = Selectable.Skip(names.Count).Select(column => column.Label ?? column.Name);
+        var labels = names.Concat(remainingLabels).ToList();
         var columns = Scope.Columns.ToList();
         var selectable = new List<ScopeColumn>();
         var isTaken = new bool[columns.Count];
         foreach (var (column, label) in Selectable.Zip(labels))
         {
-            var index = Enumerable.Range(0, columns.Count).First(at => !isTaken[at] && columns[at] == column);
+            var index = Enumerable.Range(0, columns.Count).First(position => !isTaken[position] && columns[position] == column);
             isTaken[index] = true;
-            columns[index] = column with { Name = labels.Count(label.Equals) > 1 ? $"$D{index}" : label, Label = label };
+            var isDuplicate = labels.Count(label.Equals) > 1;
+            var uniqueName = isDuplicate ? $"$D{index}" : label;
+            columns[index] = column with { Name = uniqueName, Label = label };
             selectable.Add(columns[index]);
         }
 
@@ -88,7 +91,11 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
             return this with { Read = () => step(read()) };
         }
 
-        Split mapped = async (keepsPartitions, cancellation) => [.. (await split(keepsPartitions, cancellation)).Select(step)];
+        Split mapped = async (keepsPartitions, cancellation) =>
+        {
+            var parts = await split(keepsPartitions, cancellation);
+            return [.. parts.Select(step)];
+        };
         return this with { Batches = null, Split = mapped, Read = () => Parts.GatherAsync(mapped, Run!) };
     }
 
@@ -103,20 +110,23 @@ internal sealed record Relation(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
     public Relation WithBatches(BatchSplit batches, Run run)
     {
         Split rows = async (keepsPartitions, cancellation) =>
-            [.. (await batches(keepsPartitions, cancellation)).Select(part => part.SelectMany(batch => batch.ReadRows()))];
+        {
+            var parts = await batches(keepsPartitions, cancellation);
+            return [.. parts.Select(part => part.SelectMany(batch => batch.ReadRows()))];
+        };
         return this with { Batches = batches, Split = rows, Run = run, Read = () => Parts.GatherAsync(rows, run) };
     }
 
     /// <summary>Finds the time of a row: its ROWTIME, or the latest where several rows were joined.</summary>
     /// <exception cref="SqlException">The rows have no ROWTIME column.</exception>
-    public Func<object?[], long?> TimeFor(string what)
+    public Func<object?[], long?> TimeFor(string clause)
     {
         var columns = Enumerable.Range(0, Scope.Columns.Count)
             .Where(index => Scope.Columns[index] is { Name: "ROWTIME" } column && column.Type == SqlType.Bigint)
             .ToArray();
         if (columns.Length <= 0)
         {
-            throw new SqlException($"{what} needs the time of rows: let the query within this one select ROWTIME.");
+            throw new SqlException($"{clause} needs the time of rows: let the query within this one select ROWTIME.");
         }
 
         return row => columns.Max(column => (long?)row[column]);

@@ -29,14 +29,20 @@ internal sealed class Results
 
         Groups = [.. query.GroupBy.Select(GroupOf)];
         _groupTexts = [.. Groups.Select(KeptTextOf)];
-        Having = query.Having is null ? null : WithUnknownAsAliases(resolve(WithNames(query.Having, isGrouped: true)));
+        if (query.Having is not null)
+        {
+            var resolved = resolve(WithNames(query.Having, isGrouped: true));
+            Having = WithUnknownAsAliases(resolved);
+        }
+
         if (functions.Dialect.Rules.HasStandardGroups)
         {
             RejectGroupCalls(Groups, "GROUP BY", functions);
         }
 
-        IsGrouped = query.GroupBy.Count > 0 || query.GroupingSets is not null || Having is not null || query.Window is not null
-            || All.Any(HasAggregate);
+        var hasGroupBy = query.GroupBy.Count > 0 || query.GroupingSets is not null;
+        var hasGroupingClause = hasGroupBy || Having is not null || query.Window is not null;
+        IsGrouped = hasGroupingClause || All.Any(HasAggregate);
         if (query.Window is not null && query.GroupBy.Count == 0 && !All.Any(HasAggregate))
         {
             throw new SqlException("WINDOW divides groups by time, and this query has none. Add GROUP BY.");
@@ -56,17 +62,32 @@ internal sealed class Results
     public bool IsGrouped { get; private set; }
 
     /// <summary>All expressions that are evaluated for a row or group.</summary>
-    public IEnumerable<Expression> All => [.. Items.Select(item => item.Value), .. Extra, .. Having is null ? [] : new[] { Having }];
+    public IEnumerable<Expression> All
+    {
+        get
+        {
+            Expression[] having = Having is null ? [] : [Having];
+            return [.. Items.Select(item => item.Value), .. Extra, .. having];
+        }
+    }
 
     /// <exception cref="SqlException">An expression has a function that looks at several rows.</exception>
     public static void RejectGroupCalls(IEnumerable<Expression> expressions, string clause, FunctionCatalog functions)
     {
-        if (expressions.SelectMany(expression => expression.All).OfType<Call>()
-            .FirstOrDefault(call => call.Over is not null || functions.IsAggregate(call)) is { } wrong)
+        foreach (var call in expressions.SelectMany(expression => expression.All).OfType<Call>())
         {
-            throw wrong.Over is null
-                ? SqlError.Of(SqlError.GroupingError, $"{clause} cannot hold an aggregate; compute it in a subquery, or filter with HAVING")
-                : SqlError.Of(SqlError.WindowingError, $"{clause} cannot hold a window function; compute it in a subquery");
+            if (call.Over is not null)
+            {
+                throw SqlError.Of(
+                    SqlError.WindowingError, $"{clause} cannot hold a window function; compute it in a subquery");
+            }
+
+            if (functions.IsAggregate(call))
+            {
+                throw SqlError.Of(
+                    SqlError.GroupingError,
+                    $"{clause} cannot hold an aggregate; compute it in a subquery, or filter with HAVING");
+            }
         }
     }
 
@@ -77,30 +98,13 @@ internal sealed class Results
     {
         var column = ordering.Value switch
         {
-            Literal { Value: int position } => position >= 1 && position <= Items.Count
-                ? position - 1
-                : throw SqlError.Of(SqlError.InvalidColumnReference, $"ORDER BY {position} names none of the {Items.Count} columns."),
+            Literal { Value: int position } => ToItemIndex(position, "ORDER BY"),
             ColumnReference { Source: null } reference => Items.FindIndex(item => item.Name == reference.Name),
             _ => -1,
         };
         if (column < 0)
         {
-            var value = _resolve(WithNames(ordering.Value, isGrouped: IsGrouped));
-            var text = _scope.TextOf(value);
-            column = Items.Select(item => item.Value).Concat(Extra).Select(_scope.TextOf).ToList().IndexOf(text);
-            if (column < 0)
-            {
-                if (_isDistinct)
-                {
-                    throw SqlError.Of(
-                        SqlError.InvalidColumnReference,
-                        $"With SELECT DISTINCT, ORDER BY can only name columns of the result, and not {ExpressionText.Of(ordering.Value)}.");
-                }
-
-                column = Items.Count + Extra.Count;
-                Extra.Add(value);
-                IsGrouped |= HasAggregate(value);
-            }
+            column = GetOrAddSortColumn(ordering.Value);
         }
 
         return new SortColumn(column, ordering.IsDescending, ordering.NullsFirst ?? !ordering.IsDescending);
@@ -112,23 +116,65 @@ internal sealed class Results
     public List<Expression> DeterminedByKeys()
     {
         var grouped = Groups.OfType<ColumnReference>().Select(_scope.TryFind).ToList();
-        var tables = _scope.Columns.Where(column => column.IsKey).GroupBy(column => column.Source)
+        var tablesGroupedByKey = _scope.Columns.Where(column => column.IsKey).GroupBy(column => column.Source)
             .Where(key => key.All(grouped.Contains))
             .Select(key => key.Key)
             .ToList();
-        return
-        [
-            .. All.SelectMany(Unaggregated).DistinctBy(_scope.TextOf)
-                .Where(reference => _scope.TryFind(reference) is { } column && tables.Contains(column.Source) && !grouped.Contains(column)),
-        ];
+        return [.. All.SelectMany(FindUnaggregatedColumns).DistinctBy(_scope.TextOf).Where(IsDetermined)];
 
-        IEnumerable<ColumnReference> Unaggregated(Expression expression) =>
-            expression is ColumnReference column ? [column] : _functions.IsAggregate(expression) ? [] : expression.Parts.SelectMany(Unaggregated);
+        bool IsDetermined(ColumnReference reference) => _scope.TryFind(reference) is { } column
+            && tablesGroupedByKey.Contains(column.Source)
+            && !grouped.Contains(column);
+
+        IEnumerable<ColumnReference> FindUnaggregatedColumns(Expression expression)
+        {
+            if (expression is ColumnReference column)
+            {
+                return [column];
+            }
+
+            return _functions.IsAggregate(expression) ? [] : expression.Parts.SelectMany(FindUnaggregatedColumns);
+        }
     }
 
     /// <summary>The names of the results that are keys of the table.</summary>
     public IReadOnlyCollection<string> KeysOf(IReadOnlyCollection<string> keys) =>
         [.. Items.Where(item => item.Value is ColumnReference column && keys.Contains(column.Name)).Select(item => item.Name)];
+
+    private int ToItemIndex(int position, string clause)
+    {
+        if (position < 1 || position > Items.Count)
+        {
+            throw SqlError.Of(
+                SqlError.InvalidColumnReference, $"{clause} {position} names none of the {Items.Count} columns.");
+        }
+
+        return position - 1;
+    }
+
+    private int GetOrAddSortColumn(Expression expression)
+    {
+        var value = _resolve(WithNames(expression, isGrouped: IsGrouped));
+        var text = _scope.TextOf(value);
+        var columnTexts = Items.Select(item => item.Value).Concat(Extra).Select(_scope.TextOf).ToList();
+        var existing = columnTexts.IndexOf(text);
+        if (existing >= 0)
+        {
+            return existing;
+        }
+
+        if (_isDistinct)
+        {
+            throw SqlError.Of(
+                SqlError.InvalidColumnReference,
+                $"With SELECT DISTINCT, ORDER BY can only name columns of the result, and not {ExpressionText.Of(expression)}.");
+        }
+
+        var column = Items.Count + Extra.Count;
+        Extra.Add(value);
+        IsGrouped |= HasAggregate(value);
+        return column;
+    }
 
     /// <summary>A position in GROUP BY can stand for an expression of any length. The aggregation keeps the text too.</summary>
     private string KeptTextOf(Expression group)
@@ -145,19 +191,25 @@ internal sealed class Results
         var value = item.Value is null ? null : _resolve(item.Value);
 
         // A column of the outer query keeps its name.
-        return item with { Value = value, Alias = item.Alias ?? (item.Value is ColumnReference column && value is Computed ? column.Name : null) };
+        if (item is { Alias: null, Value: ColumnReference column } && value is Computed)
+        {
+            return item with { Value = value, Alias = column.Name };
+        }
+
+        return item with { Value = value };
     }
 
     private Expression GroupOf(Expression group) => group switch
     {
-        Literal { Value: int position } => position >= 1 && position <= Items.Count
-            ? Items[position - 1].Value
-            : throw SqlError.Of(SqlError.InvalidColumnReference, $"GROUP BY {position} names none of the {Items.Count} columns."),
+        Literal { Value: int position } => Items[ToItemIndex(position, "GROUP BY")].Value,
         ColumnReference { Source: null } column when !_scope.Has(column) && _named.TryGetValue(column.Name, out var value) => value,
         _ => _resolve(group),
     };
 
-    /// <summary>Unlike PostgreSQL, its dialect takes an alias in HAVING, if no column of any query has that name.</summary>
+    /// <summary>
+    /// Unlike PostgreSQL itself, the PostgreSQL dialect accepts an alias in HAVING, if no column of any query has that
+    /// name.
+    /// </summary>
     private Expression WithUnknownAsAliases(Expression resolved) => resolved.ReplaceColumns(part => part switch
     {
         _ when !_functions.Dialect.Rules.HasStandardGroups || _functions.IsAggregate(part) => part,
@@ -169,12 +221,26 @@ internal sealed class Results
     /// Replaces aliases with the expressions that they stand for. Input columns, or grouping columns in a grouped query, take
     /// precedence over aliases. PostgreSQL's dialect has no aliases within expressions.
     /// </summary>
-    private Expression WithNames(Expression expression, bool isGrouped) => expression.ReplaceColumns(part => part switch
+    private Expression WithNames(Expression expression, bool isGrouped) => expression.ReplaceColumns(part =>
     {
-        _ when _functions.Dialect.Rules.HasStandardGroups || _functions.IsAggregate(part) => part,
-        _ when isGrouped && part is not ColumnReference && _groupTexts.Contains(_scope.TextOf(part)) => part,
-        ColumnReference { Source: null } column when !(isGrouped ? _groupTexts.Contains(_scope.TextOf(column)) : _scope.Has(column)) =>
-            _named.GetValueOrDefault(column.Name),
-        _ => null,
+        if (_functions.Dialect.Rules.HasStandardGroups || _functions.IsAggregate(part))
+        {
+            return part;
+        }
+
+        if (part is not ColumnReference column)
+        {
+            return isGrouped && IsGroupingExpression(part) ? part : null;
+        }
+
+        if (column.Source is not null)
+        {
+            return null;
+        }
+
+        var hidesAlias = isGrouped ? IsGroupingExpression(column) : _scope.Has(column);
+        return hidesAlias ? null : _named.GetValueOrDefault(column.Name);
     });
+
+    private bool IsGroupingExpression(Expression expression) => _groupTexts.Contains(_scope.TextOf(expression));
 }

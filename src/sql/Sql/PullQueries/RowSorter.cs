@@ -7,9 +7,9 @@ internal sealed record SortColumn(int Column, bool IsDescending, bool NullsFirst
 
 /// <summary>The order of rows by some of their columns.</summary>
 /// <param name="compare">Compares values that are not null.</param>
-internal sealed class RowOrder(IEnumerable<SortColumn> by, Comparison<object> compare) : IComparer<object?[]>
+internal sealed class RowOrder(IEnumerable<SortColumn> columns, Comparison<object> compare) : IComparer<object?[]>
 {
-    private readonly SortColumn[] _by = [.. by];
+    private readonly SortColumn[] _by = [.. columns];
 
     public int Compare(object?[]? x, object?[]? y)
     {
@@ -41,16 +41,21 @@ internal static class RowSorter
     /// <exception cref="SqlException">Values of the type have no order.</exception>
     public static void Check(SqlType type, IDialect dialect)
     {
-        if (dialect.Rules.OrdersCollections && type is ArrayType or StructType)
+        switch (type)
         {
-            foreach (var inner in type is StructType row ? row.Fields.Select(field => field.Type) : [((ArrayType)type).Item])
-            {
-                Check(inner, dialect);
-            }
-        }
-        else if (type is ArrayType or MapType or StructType)
-        {
-            throw SqlError.Of(SqlError.UndefinedFunction, $"ORDER BY needs values that have an order, and {type} has none.");
+            case ArrayType array when dialect.Rules.OrdersCollections:
+                Check(array.Item, dialect);
+                break;
+            case StructType row when dialect.Rules.OrdersCollections:
+                foreach (var field in row.Fields)
+                {
+                    Check(field.Type, dialect);
+                }
+
+                break;
+            case ArrayType or MapType or StructType:
+                throw SqlError.Of(
+                    SqlError.UndefinedFunction, $"ORDER BY needs values that have an order, and {type} has none.");
         }
     }
 
@@ -58,82 +63,89 @@ internal static class RowSorter
     /// <param name="max">How many of the first rows are wanted; null for all.</param>
     public static async IAsyncEnumerable<object?[]> SortAsync(Relation rows, RowOrder order, long? max, Run run)
     {
-        using var held = run.Hold();
-        var parts = await Parts.ReduceAsync(rows, KeepAsync, run);
+        using var reservation = run.Hold();
+        var parts = await Parts.ReduceAsync(rows, CollectCandidatesAsync, run);
         foreach (var row in parts.SelectMany(part => part).Order(order))
         {
             yield return row;
         }
 
-        async Task<List<object?[]>> KeepAsync(IAsyncEnumerable<object?[]> part)
+        async Task<List<object?[]>> CollectCandidatesAsync(IAsyncEnumerable<object?[]> part)
         {
-            var kept = new List<object?[]>();
-            var last = default(object?[]);
+            var candidates = new List<object?[]>();
+            // After the first trim, a row has to sort before this one to be among the wanted rows.
+            var cutoff = default(object?[]);
             await foreach (var row in part)
             {
-                if (last is not null && order.Compare(row, last) >= 0)
+                if (cutoff is not null && order.Compare(row, cutoff) >= 0)
                 {
                     continue;
                 }
 
-                held.Add(row);
-                kept.Add(row);
-                if (kept.Count - Spare > 2 * max)
+                reservation.Add(row);
+                candidates.Add(row);
+                if (max is { } limit && candidates.Count - Spare > 2 * limit)
                 {
-                    kept = [.. kept.Order(order)];
-                    kept[(int)max!.Value..].ForEach(dropped => held.Remove(dropped));
-                    kept.RemoveRange((int)max.Value, kept.Count - (int)max.Value);
-                    last = kept.LastOrDefault();
+                    var wantedCount = (int)limit;
+                    candidates = [.. candidates.Order(order)];
+                    candidates[wantedCount..].ForEach(dropped => reservation.Remove(dropped));
+                    candidates.RemoveRange(wantedCount, candidates.Count - wantedCount);
+                    cutoff = candidates.LastOrDefault();
                 }
             }
 
-            return kept;
+            return candidates;
         }
     }
 
     /// <summary>Of the rows that are equal in some columns, keeps the first in an order.</summary>
     public static async IAsyncEnumerable<object?[]> FirstOfEachAsync(Relation rows, int[] columns, RowOrder order, Run run)
     {
-        using var held = run.Hold();
-        var parts = await Parts.ReduceAsync(rows, ChooseAsync, run);
-        var all = parts.Length == 1 ? parts[0] : await ChooseAsync(parts.SelectMany(part => part).ToAsyncEnumerable());
-        foreach (var row in all.Order(order))
+        using var reservation = run.Hold();
+        var parts = await Parts.ReduceAsync(rows, SelectFirstRowsAsync, run);
+        var firstRows = parts[0];
+        if (parts.Length > 1)
+        {
+            firstRows = await SelectFirstRowsAsync(parts.SelectMany(part => part).ToAsyncEnumerable());
+        }
+
+        foreach (var row in firstRows.Order(order))
         {
             yield return row;
         }
 
-        async Task<IEnumerable<object?[]>> ChooseAsync(IAsyncEnumerable<object?[]> part)
+        async Task<IEnumerable<object?[]>> SelectFirstRowsAsync(IAsyncEnumerable<object?[]> part)
         {
-            var best = new Dictionary<object?[], object?[]>(RowEqualityComparer.Instance);
+            var firstByKey = new Dictionary<object?[], object?[]>(RowEqualityComparer.Instance);
             await foreach (var row in part)
             {
                 var key = Array.ConvertAll(columns, column => row[column]);
-                if (!best.TryGetValue(key, out var known))
+                if (!firstByKey.TryGetValue(key, out var previousFirst))
                 {
-                    held.Add(row, Sizes.Of(key));
-                    best[key] = row;
+                    reservation.Add(row, Sizes.Of(key));
+                    firstByKey[key] = row;
                 }
-                else if (order.Compare(row, known) < 0)
+                else if (order.Compare(row, previousFirst) < 0)
                 {
-                    held.Grow(Sizes.Of(row) - Sizes.Of(known));
-                    best[key] = row;
+                    reservation.Grow(Sizes.Of(row) - Sizes.Of(previousFirst));
+                    firstByKey[key] = row;
                 }
             }
 
-            return best.Values;
+            return firstByKey.Values;
         }
     }
 
     /// <summary>Removes duplicates, keeping the first of each.</summary>
     public static async IAsyncEnumerable<object?[]> DistinctAsync(IAsyncEnumerable<object?[]> rows, Run run)
     {
-        using var held = run.Hold();
+        using var reservation = run.Hold();
         var seen = new HashSet<object?[]>(RowEqualityComparer.Instance);
         await foreach (var row in rows)
         {
             if (seen.Add(row))
             {
-                held.Add(row);
+                reservation.Add(row);
                 yield return row;
             }
         }

@@ -29,14 +29,7 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
     public DropCounter Dropped { get; } = new(TimeProvider.System);
 
     /// <summary>Counts a row that is left out; null counts nothing. The cause may quote the row, because the client may read it.</summary>
-    public Action<RowProblem?> Report => field ??= problem =>
-    {
-        if (problem?.Drop is { } drop)
-        {
-            var error = problem.Error is FieldException named ? named.InnerException : problem.Error;
-            Dropped.AddDropped(error is null ? drop : drop with { Cause = $"{drop.Cause}: {error.Message}" });
-        }
-    };
+    public Action<RowProblem?> Report => field ??= CountDroppedRow;
 
     public CancellationToken Cancellation { get; private set; }
 
@@ -65,19 +58,46 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
         _first.Clear();
     }
 
-    /// <summary>Gives back the memory of the rows that were kept until the end.</summary>
+    /// <summary>Releases the memory of the rows that were kept until the end.</summary>
     public void End() => Memory.Dispose();
 
     /// <summary>Counts the rows that a part of the query keeps, until that part is done.</summary>
     public Holding Hold() => new(this);
 
-    private static long? Limit(IReadOnlyDictionary<string, string> settings, string name) => !settings.TryGetValue(name, out var text) ? null
-        : long.TryParse(text, CultureInfo.InvariantCulture, out var number) && number > 0 ? number
-        : throw new SqlException($"Invalid value {text} for {name}: it takes a whole number of at least 1.");
+    private static long? Limit(IReadOnlyDictionary<string, string> settings, string name)
+    {
+        if (!settings.TryGetValue(name, out var text))
+        {
+            return null;
+        }
 
-    private static SqlException TooMuch(string what, string setting) => SqlError.Of(
+        if (!long.TryParse(text, CultureInfo.InvariantCulture, out var limit) || limit <= 0)
+        {
+            throw new SqlException($"Invalid value {text} for {name}: it takes a whole number of at least 1.");
+        }
+
+        return limit;
+    }
+
+    private static SqlException TooMuch(string limit, string setting) => SqlError.Of(
         SqlError.OutOfMemory,
-        $"To sort, group or join its rows, the query needs more than {what}. Let WHERE choose fewer, or set '{setting}' to a larger number.");
+        $"To sort, group or join its rows, the query needs more than {limit}. Let WHERE choose fewer, or set '{setting}' to a larger number.");
+
+    private void CountDroppedRow(RowProblem? problem)
+    {
+        if (problem?.Drop is not { } drop)
+        {
+            return;
+        }
+
+        var error = problem.Error is FieldException fieldError ? fieldError.InnerException : problem.Error;
+        if (error is not null)
+        {
+            drop = drop with { Cause = $"{drop.Cause}: {error.Message}" };
+        }
+
+        Dropped.AddDropped(drop);
+    }
 
     private void Add(long rows, long bytes)
     {
@@ -94,7 +114,10 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
         }
     }
 
-    /// <summary>Thread-safe. Its methods throw an <see cref="SqlException"/> when the query keeps too much.</summary>
+    /// <summary>
+    /// The memory reservation of one operator. Thread-safe. Its methods throw an <see cref="SqlException"/> when the
+    /// query exceeds a limit.
+    /// </summary>
     public sealed class Holding(Run run) : IDisposable
     {
         private long _rows;
@@ -111,7 +134,7 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
 
         public void Remove(object?[] row, long moreBytes = 0) => Change(-1, -(Sizes.Entry + Sizes.Of(row) + moreBytes));
 
-        /// <summary>Counts memory that is no row.</summary>
+        /// <summary>Counts bytes without counting a row.</summary>
         public void Grow(long bytes)
         {
             if (bytes != 0)
@@ -120,7 +143,7 @@ internal sealed class Run(ITopicReader topics, long maxRows, long maxBytes, Serv
             }
         }
 
-        /// <summary>Gives back all that was counted. The holding can be used again.</summary>
+        /// <summary>Releases everything that was counted. The holding can be used again.</summary>
         public void Dispose()
         {
             var bytes = Interlocked.Exchange(ref _bytes, 0);

@@ -65,8 +65,8 @@ internal sealed class ScanPruner
     public bool HasConditions => _compiled.Length > 0;
 
     /// <summary>Whether a part of a condition of <see cref="Admits"/> can fail and count as null, which drops the record.</summary>
-    public bool MayDrop => !_functions.Dialect.Rules.HasThreeValuedLogic && _conditions.SelectMany(condition => condition.All)
-        .Any(part => part is Cast or ArrayOf || (part is In @in && !@in.Values.All(value => value is Literal { Value: string or int or long })));
+    public bool MayDrop => !_functions.Dialect.Rules.HasThreeValuedLogic
+        && _conditions.SelectMany(condition => condition.All).Any(CanFail);
 
     /// <summary>Whether a record may satisfy the conditions.</summary>
     /// <param name="row">Has the columns of <see cref="RecordColumns"/>.</param>
@@ -87,17 +87,29 @@ internal sealed class ScanPruner
     /// <remarks>Time has no upper bound here: producers choose timestamps, so an old one may stand at any offset.</remarks>
     public RecordRange Range()
     {
-        var ofPartition =
-            _compiled.Where((_, index) => Names.ColumnsOf(_conditions[index]).TrueForAll(column => Is(column, _columns.Partition))).ToList();
+        var partitionConditions = _compiled.Where((_, index) => UsesOnlyPartition(_conditions[index])).ToList();
         return new RecordRange(
-            partition => ofPartition.TrueForAll(condition => Test(condition, RowWith(_columns.Partition, partition)) != false),
-            Bounds(_columns.Offset, isLower: true, long.MaxValue).Append(0).Max(),
-            Bounds(_columns.Offset, isLower: false, long.MaxValue).Append(long.MaxValue).Min(),
-            Bounds(_columns.Time, isLower: true, MaxTimeMs).Append(0).Max());
+            HasPartition: partition => MaySatisfy(partitionConditions, _columns.Partition, partition),
+            FromOffset: Bounds(_columns.Offset, isLower: true, long.MaxValue).Append(0).Max(),
+            EndOffset: Bounds(_columns.Offset, isLower: false, long.MaxValue).Append(long.MaxValue).Min(),
+            FromTimeMs: Bounds(_columns.Time, isLower: true, MaxTimeMs).Append(0).Max());
+
+        bool UsesOnlyPartition(Expression condition) =>
+            Names.ColumnsOf(condition).TrueForAll(column => Is(column, _columns.Partition));
     }
 
     /// <summary>The columns whose smallest and largest values can show that a block of records has no matching row.</summary>
     public List<BoundedColumn> BoundedColumns() => [.. Enumerable.Range(0, _scope.Columns.Count).Select(Bounded).OfType<BoundedColumn>()];
+
+    private static bool CanFail(Expression expression) => expression switch
+    {
+        Cast or ArrayOf => true,
+        In list => !list.Values.All(value => value is Literal { Value: string or int or long }),
+        _ => false,
+    };
+
+    private bool MaySatisfy(List<Compiled> conditions, int column, object value) =>
+        conditions.TrueForAll(condition => Test(condition, RowWith(column, value)) != false);
 
     /// <returns>Null if the condition fails.</returns>
     private static bool? Test(Compiled condition, object?[] row)
@@ -117,35 +129,54 @@ internal sealed class ScanPruner
         Limits(column, isLower).Select(comparison => First(comparison, column, isLower, max)).OfType<long>();
 
     /// <summary>The comparisons with constants that bound a column from below, or from above.</summary>
-    private List<Compiled> Limits(int column, bool isLower) =>
-    [
-        .. _all.SelectMany(condition => ComparisonsOf(condition, column))
-            .Where(comparison => comparison.Operator == "=" || comparison.Operator.StartsWith('>') == isLower)
-            .Select(comparison => comparison.Operator == "=" ? comparison with { Operator = isLower ? ">=" : "<=" } : comparison)
-            .Select(_compiler.Condition)
-    ];
+    private List<Compiled> Limits(int column, bool isLower)
+    {
+        var inclusiveOperator = isLower ? ">=" : "<=";
+        var bounds = new List<Compiled>();
+        foreach (var comparison in _all.SelectMany(condition => ComparisonsOf(condition, column)))
+        {
+            if (comparison.Operator == "=")
+            {
+                bounds.Add(_compiler.Condition(comparison with { Operator = inclusiveOperator }));
+            }
+            else if (comparison.Operator.StartsWith('>') == isLower)
+            {
+                bounds.Add(_compiler.Condition(comparison));
+            }
+        }
+
+        return bounds;
+    }
 
     /// <returns>Null if the column has no whole numbers or times, or no bounds.</returns>
     private BoundedColumn? Bounded(int column)
     {
         var type = _scope.Columns[column].Type;
-        var isSmall = type == SqlType.Integer || type == SqlType.Date;
-        var isLarge = type == SqlType.Bigint || type == SqlType.Timestamp || type == _functions.Dialect.TimeType;
-        if (column == _columns.Partition || column == _columns.Offset || !(isSmall || isLarge))
+        var isInt = type == SqlType.Integer || type == SqlType.Date;
+        var isLong = type == SqlType.Bigint || type == SqlType.Timestamp || type == _functions.Dialect.TimeType;
+        var isIntegral = isInt || isLong;
+        if (column == _columns.Partition || column == _columns.Offset || !isIntegral)
         {
             return null;
         }
 
         // Where clocks are put forward, a later local time can be an earlier moment.
-        var slack = type == SqlType.Timestamp && _functions.Dialect.Zone.GetAdjustmentRules() is [_, ..] ? 2 * Values.MsPerDay : 0;
-        var lower = Limits(column, isLower: true);
-        var upper = Limits(column, isLower: false);
-        return lower.Count + upper.Count == 0
-            ? null
-            : new BoundedColumn(column, _columns.Has(column), (min, max) => Allow(lower, (Int128)max + slack) && Allow(upper, (Int128)min - slack));
+        var hasClockChanges = type == SqlType.Timestamp && _functions.Dialect.Zone.GetAdjustmentRules().Length > 0;
+        var slackMs = hasClockChanges ? 2 * Values.MsPerDay : 0;
+        var lowerBounds = Limits(column, isLower: true);
+        var upperBounds = Limits(column, isLower: false);
+        if (lowerBounds.Count == 0 && upperBounds.Count == 0)
+        {
+            return null;
+        }
 
-        bool Allow(List<Compiled> limits, Int128 value) =>
-            limits.TrueForAll(limit => Test(limit, RowWith(column, isSmall ? (object)(int)value : long.CreateSaturating(value))) != false);
+        return new BoundedColumn(column, _columns.Has(column), MayMatch);
+
+        bool MayMatch(long min, long max) =>
+            MaySatisfy(lowerBounds, column, ToColumnValue((Int128)max + slackMs))
+            && MaySatisfy(upperBounds, column, ToColumnValue((Int128)min - slackMs));
+
+        object ToColumnValue(Int128 value) => isInt ? (object)(int)value : long.CreateSaturating(value);
     }
 
     /// <summary>Bisects a comparison, whose result changes at most once as the column grows.</summary>
@@ -161,21 +192,54 @@ internal sealed class ScanPruner
                 return null;
             }
 
-            (low, high) = holds == wanted ? (low, middle) : (middle + 1, high);
+            if (holds == wanted)
+            {
+                high = middle;
+            }
+            else
+            {
+                low = middle + 1;
+            }
         }
 
         return low;
     }
 
     /// <summary>The comparisons with constants that a condition implies, each with the column on its left.</summary>
-    private IEnumerable<Binary> ComparisonsOf(Expression condition, int column) => condition switch
+    private IEnumerable<Binary> ComparisonsOf(Expression condition, int column)
     {
-        Between between => ComparisonsOf(new Binary(">=", between.Value, between.Low), column)
-            .Concat(ComparisonsOf(new Binary("<=", between.Value, between.High), column)),
-        Binary { Operator: "=" or "<" or "<=" or ">" or ">=" } binary when Is(binary.Left, column) && IsConstant(binary.Right) => [binary],
-        Binary { Operator: "=" or "<" or "<=" or ">" or ">=" } one when Is(one.Right, column) && IsConstant(one.Left) =>
-            [new Binary(one.Operator switch { "<" => ">", "<=" => ">=", ">" => "<", ">=" => "<=", _ => "=" }, one.Right, one.Left)],
-        _ => [],
+        if (condition is Between between)
+        {
+            var lower = ComparisonsOf(new Binary(">=", between.Value, between.Low), column);
+            var upper = ComparisonsOf(new Binary("<=", between.Value, between.High), column);
+            return lower.Concat(upper);
+        }
+
+        if (condition is not Binary { Operator: "=" or "<" or "<=" or ">" or ">=" } comparison)
+        {
+            return [];
+        }
+
+        if (Is(comparison.Left, column) && IsConstant(comparison.Right))
+        {
+            return [comparison];
+        }
+
+        if (Is(comparison.Right, column) && IsConstant(comparison.Left))
+        {
+            return [new Binary(MirrorOperator(comparison.Operator), comparison.Right, comparison.Left)];
+        }
+
+        return [];
+    }
+
+    private static string MirrorOperator(string symbol) => symbol switch
+    {
+        "<" => ">",
+        "<=" => ">=",
+        ">" => "<",
+        ">=" => "<=",
+        _ => "=",
     };
 
     private bool IsConstant(Expression expression) => Names.ColumnsOf(expression).Count == 0 && NeedsNoValue(expression);

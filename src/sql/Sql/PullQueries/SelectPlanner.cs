@@ -7,9 +7,9 @@ using Milena.Sql.Parsing;
 namespace Milena.Sql.PullQueries;
 
 /// <summary>Plans one SELECT: what it reads, groups, computes and sorts.</summary>
-internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope around, FunctionCatalog functions, Run run)
+internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope scope, FunctionCatalog functions, Run run)
 {
-    private readonly FromPlanner _from = new(queries, around, functions, run);
+    private readonly FromPlanner _from = new(queries, scope, functions, run);
 
     public Relation Plan(Query query, IReadOnlyList<Ordering> orderBy, int? limit, int? offset)
     {
@@ -33,43 +33,73 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope around, F
         var (rows, expressions) = Compute(input, query, results);
         var values = expressions.Select(functions.CreateCompiler(rows.Scope).Compile).ToArray();
         sorts.ForEach(sort => RowSorter.Check(values[sort.Column].Type ?? SqlType.String, functions.Dialect));
-        var count = results.Items.Count;
+        var resultCount = results.Items.Count;
         var columns = results.Items.Select((item, index) => new ScopeColumn(null, item.Name, values[index].Type ?? SqlType.String)).ToList();
         columns.ForEach(column => Nesting.Computed(column.Type));
         rows = rows.Select(columns, expressions, values, functions, run);
 
         var order = new RowOrder(sorts, functions.Dialect.Compare);
-        Then(query.IsDistinct, before => RowSorter.DistinctAsync(before.Read(), run));
-        Then(distinctOn.Length > 0, before => RowSorter.FirstOfEachAsync(before, distinctOn, order, run));
-        Then(distinctOn.Length == 0 && sorts.Count > 0, before => RowSorter.SortAsync(before, order, limit + (long)(offset ?? 0), run));
-        Then(offset is not null, before => before.Read().Skip(offset!.Value));
-        Then(limit is not null, before => before.Read().Take(limit!.Value));
-        return (values.Length > count ? rows.Map(read => read.Select(row => row[..count])) : rows) with
+        if (query.IsDistinct)
+        {
+            rows = AddStep(rows, source => RowSorter.DistinctAsync(source.Read(), run));
+        }
+
+        if (distinctOn.Length > 0)
+        {
+            rows = AddStep(rows, source => RowSorter.FirstOfEachAsync(source, distinctOn, order, run));
+        }
+        else if (sorts.Count > 0)
+        {
+            long? neededRows = limit is null ? null : (long)limit.Value + (offset ?? 0);
+            rows = AddStep(rows, source => RowSorter.SortAsync(source, order, neededRows, run));
+        }
+
+        rows = ApplyOffsetAndLimit(rows, offset, limit);
+        var hasExtraSortColumns = values.Length > resultCount;
+        if (hasExtraSortColumns)
+        {
+            rows = rows.Map(part => part.Select(row => row[..resultCount]));
+        }
+
+        var untypedIndexes = Enumerable.Range(0, resultCount).Where(index => values[index].IsUntyped);
+        return rows with
         {
             Keys = results.IsGrouped || query.IsDistinct ? [] : results.KeysOf(input.Keys),
-            Untyped = Enumerable.Range(0, count).Where(index => values[index].IsUntyped).ToDictionary(index => index, index => values[index]),
+            Untyped = untypedIndexes.ToDictionary(index => index, index => values[index]),
         };
+    }
 
-        void Then(bool isWanted, Func<Relation, IAsyncEnumerable<object?[]>> step)
+    private static Relation AddStep(Relation source, Func<Relation, IAsyncEnumerable<object?[]>> step) =>
+        source.With(() => step(source));
+
+    private static Relation ApplyOffsetAndLimit(Relation rows, int? offset, int? limit)
+    {
+        if (offset is not null)
         {
-            var before = rows;
-            rows = isWanted ? before.With(() => step(before)) : before;
+            rows = AddStep(rows, source => source.Read().Skip(offset.Value));
         }
+
+        if (limit is not null)
+        {
+            rows = AddStep(rows, source => source.Read().Take(limit.Value));
+        }
+
+        return rows;
     }
 
     /// <summary>The columns of DISTINCT ON. Those that ORDER BY lacks are added to it.</summary>
     private static int[] DistinctOn(Query query, Results results, List<SortColumn> sorts)
     {
-        var on = query.DistinctOn.Select(value => results.Sort(new Ordering(value, IsDescending: false, NullsFirst: false))).Distinct().ToList();
-        var leading = sorts.TakeWhile(sort => on.Exists(column => column.Column == sort.Column)).ToList();
-        var missing = on.FindAll(column => !leading.Exists(sort => sort.Column == column.Column));
+        var distinctColumns = query.DistinctOn.Select(value => results.Sort(new Ordering(value, IsDescending: false, NullsFirst: false))).Distinct().ToList();
+        var leading = sorts.TakeWhile(sort => distinctColumns.Exists(column => column.Column == sort.Column)).ToList();
+        var missing = distinctColumns.FindAll(column => !leading.Exists(sort => sort.Column == column.Column));
         if (missing.Count > 0 && leading.Count < sorts.Count)
         {
             throw SqlError.Of(SqlError.InvalidColumnReference, "ORDER BY has to begin with the expressions of DISTINCT ON");
         }
 
         sorts.AddRange(missing);
-        return [.. on.Select(column => column.Column)];
+        return [.. distinctColumns.Select(column => column.Column)];
     }
 
     /// <summary>Applies groups, HAVING, window functions and table functions.</summary>
@@ -80,8 +110,13 @@ internal sealed class SelectPlanner(QueryPlanner queries, PlannerScope around, F
         var rewrite = new Func<Expression, Expression>(expression => expression);
         if (results.IsGrouped)
         {
-            var determined = functions.Dialect.Rules.HasStandardGroups && query.GroupingSets is null ? results.DeterminedByKeys() : [];
-            var grouping = new HashAggregation(input, [.. results.Groups, .. determined], results.All, query, functions, run);
+            var groups = results.Groups.ToList();
+            if (functions.Dialect.Rules.HasStandardGroups && query.GroupingSets is null)
+            {
+                groups.AddRange(results.DeterminedByKeys());
+            }
+
+            var grouping = new HashAggregation(input, groups, results.All, query, functions, run);
             rows = grouping.Rows;
             rewrite = grouping.Rewrite;
             if (results.Having is { } having)

@@ -32,48 +32,54 @@ internal static class SetOperation
                 $"{name} needs as many columns on both sides, and there are {first.Selectable.Count} and {next.Selectable.Count}.");
         }
 
-        var pairs = first.Selectable.Select((column, index) => Unify(column.Name, ColumnOf(first, index), ColumnOf(next, index))).ToList();
+        var pairs = first.Selectable.Select((column, index) => UnifyColumn(column.Name, ColumnOf(first, index), ColumnOf(next, index))).ToList();
         var columns = first.Selectable.Zip(pairs, (column, pair) => column with { Type = pair.Type }).ToList();
-        return (Cast(first, 0), Cast(next, 1));
+        return (CastSide(first, 0), CastSide(next, 1));
 
-        (SqlType Type, Compiled[] Values) Unify(string column, Compiled left, Compiled right) => functions.Dialect.Unify(left, right, name)
+        (SqlType Type, Compiled[] Values) UnifyColumn(string column, Compiled left, Compiled right) => functions.Dialect.Unify(left, right, name)
             ?? throw new SqlException($"{name} needs one type for each column, and {column} is {left.Type} and {right.Type}.");
 
-        Relation Cast(Relation rows, int side)
+        Relation CastSide(Relation rows, int side)
         {
-            var values = pairs.ConvertAll(pair => pair.Values[side]).ToArray();
-            return rows.Selectable.Select(column => column.Type).SequenceEqual(pairs.Select(pair => pair.Type))
-                ? rows.Map(columns, read => read)
-                : rows.Map(columns, read => read.Select(row => Array.ConvertAll(values, value => value.Evaluate(row))));
+            if (rows.Selectable.Select(column => column.Type).SequenceEqual(pairs.Select(pair => pair.Type)))
+            {
+                return rows.Map(columns, part => part);
+            }
+
+            var casts = pairs.ConvertAll(pair => pair.Values[side]).ToArray();
+            return rows.Map(columns, part => part.Select(row => Array.ConvertAll(casts, cast => cast.Evaluate(row))));
         }
     }
 
     private static Compiled ColumnOf(Relation rows, int index) =>
         rows.Untyped?.GetValueOrDefault(index) ?? new Compiled(rows.Selectable[index].Type, row => row[index]);
 
-    /// <summary>The rows that have a partner among the others (INTERSECT), or that have none (EXCEPT). No partner counts twice.</summary>
+    /// <summary>The rows that have a match among the others (INTERSECT), or that have none (EXCEPT). No row is matched twice.</summary>
     private static async IAsyncEnumerable<object?[]> ChooseAsync(
         IAsyncEnumerable<object?[]> rows, IAsyncEnumerable<object?[]> others, SetOperator operation, Run run)
     {
-        using var held = run.Hold();
+        using var reservation = run.Hold();
         var counts = new Dictionary<object?[], long>(RowEqualityComparer.Instance);
         await foreach (var row in others)
         {
-            if ((counts[row] = counts.GetValueOrDefault(row) + 1) == 1)
+            var previousCount = counts.GetValueOrDefault(row);
+            counts[row] = previousCount + 1;
+            if (previousCount == 0)
             {
-                held.Add(row);
+                reservation.Add(row);
             }
         }
 
+        var keepsMatches = operation is SetOperator.Intersect or SetOperator.IntersectAll;
         await foreach (var row in rows)
         {
-            var hasPartner = counts.GetValueOrDefault(row) > 0;
-            if (hasPartner)
+            var hasMatch = counts.GetValueOrDefault(row) > 0;
+            if (hasMatch)
             {
                 counts[row]--;
             }
 
-            if (hasPartner == operation is SetOperator.Intersect or SetOperator.IntersectAll)
+            if (hasMatch == keepsMatches)
             {
                 yield return row;
             }

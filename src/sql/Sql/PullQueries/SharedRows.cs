@@ -42,11 +42,7 @@ internal sealed class SharedRows
             }
         }
 
-        var rows = Relation.Of(
-            _rows.Scope,
-            _rows.Selectable,
-            async (keepsPartitions, cancellation) => IsCached ? [CachedAsync()] : await _rows.SplitAsync(keepsPartitions, cancellation),
-            _run);
+        var rows = CreateCachingRelation(_rows, CachedAsync);
         return rows with { Keys = _rows.Keys, CountAsync = async () => _kept?.Count ?? await _rows.CountAsync() };
     }
 
@@ -55,23 +51,18 @@ internal sealed class SharedRows
     public Relation Use(Relation use, Compiled value, Compiled wanted)
     {
         Dictionary<object?[], List<object?[]>>? byValue = null;
-        async IAsyncEnumerable<object?[]> FindAsync()
+        return CreateCachingRelation(use, LookUpRowsAsync) with
+        {
+            Keys = use.Keys,
+            CountAsync = async () => IsCached ? 1 : await use.CountAsync(),
+        };
+
+        async IAsyncEnumerable<object?[]> LookUpRowsAsync()
         {
             if (byValue is null)
             {
-                var held = _run.Hold();
                 byValue = new(RowEqualityComparer.Instance);
-                await foreach (var row in CachedAsync())
-                {
-                    object?[] key = [Planner.Try(value, row)];
-                    if (!byValue.TryGetValue(key, out var same))
-                    {
-                        held.Grow(Sizes.Of(key) + (3 * Sizes.Entry));
-                        byValue[key] = same = [];
-                    }
-
-                    same.Add(row);
-                }
+                await FillIndexAsync(byValue, value);
             }
 
             if (Planner.Try(wanted, []) is { } item && byValue.TryGetValue([item], out var found))
@@ -82,16 +73,40 @@ internal sealed class SharedRows
                 }
             }
         }
+    }
 
-        return Relation.Of(
-            use.Scope,
-            use.Selectable,
-            async (keepsPartitions, cancellation) => IsCached ? [FindAsync()] : await use.SplitAsync(keepsPartitions, cancellation),
-            _run) with
+    /// <summary>Chooses between the cache and the source at read time, when <see cref="IsCached"/> is known.</summary>
+    private Relation CreateCachingRelation(Relation source, Func<IAsyncEnumerable<object?[]>> readCache)
+    {
+        return Relation.Of(source.Scope, source.Selectable, SplitRowsAsync, _run);
+
+        async Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> SplitRowsAsync(
+            bool keepsPartitions, CancellationToken cancellation)
         {
-            Keys = use.Keys,
-            CountAsync = async () => IsCached ? 1 : await use.CountAsync(),
-        };
+            if (IsCached)
+            {
+                return [readCache()];
+            }
+
+            return await source.SplitAsync(keepsPartitions, cancellation);
+        }
+    }
+
+    private async Task FillIndexAsync(Dictionary<object?[], List<object?[]>> index, Compiled value)
+    {
+        var reservation = _run.Hold();
+        await foreach (var row in CachedAsync())
+        {
+            object?[] key = [Planner.Try(value, row)];
+            if (!index.TryGetValue(key, out var bucket))
+            {
+                reservation.Grow(Sizes.Of(key) + (3 * Sizes.Entry));
+                bucket = [];
+                index[key] = bucket;
+            }
+
+            bucket.Add(row);
+        }
     }
 
     private async IAsyncEnumerable<object?[]> CachedAsync()

@@ -5,12 +5,25 @@ namespace Milena.Sql.PullQueries;
 /// <summary>Reads a stream as batches of columns.</summary>
 internal sealed partial class SourceRows
 {
-    /// <summary>A reader's buffers for columns may take this share of the budget. A query that needs more reads rows.</summary>
+    /// <summary>A reader's column buffers may take the budget divided by this. A query that needs more reads rows.</summary>
     private const int BudgetShare = 64;
 
-    /// <summary>Formats with a registry are not among these: what their records mean, and whether they may be decrypted, can change.</summary>
-    private bool HasBatches =>
-        _run.Topics.Logs is not null && _source is { IsTable: false, Window: null } && (_source.Decoder is not null || ChunkDecoder.Reads(_source));
+    /// <summary>
+    /// Formats with a schema registry are never read as batches: what their records mean, and whether they may be
+    /// decrypted, can change.
+    /// </summary>
+    private bool HasBatches
+    {
+        get
+        {
+            if (_run.Topics.Logs is null || _source.IsTable || _source.Window is not null)
+            {
+                return false;
+            }
+
+            return _source.Decoder is not null || ChunkDecoder.Reads(_source);
+        }
+    }
 
     private async Task<IReadOnlyList<IAsyncEnumerable<Batch>>> SplitBatchesAsync(bool keepsPartitions, CancellationToken cancellation)
     {
@@ -19,34 +32,46 @@ internal sealed partial class SourceRows
             return RowBatch.Of([found]);
         }
 
-        var pruning = Prune();
-        var range = RangeOf(pruning);
+        var pruner = Prune();
+        var range = RangeOf(pruner);
         var logs = _run.Topics.Logs!;
         var slots = NeededSlots();
         int[] needed = [.. slots.Where(slot => slot >= 0).Distinct()];
         var bufferBytes = (long)ChunkDecoder.BytesPerValue * ColumnBatch.MaxCount * (needed.Length + 1);
-        if ((_source.Decoder is not null && needed.Length > 0) || pruning.MayDrop || bufferBytes > _run.Topics.Memory.MaxBytes / BudgetShare)
+        var needsRowDecoder = _source.Decoder is not null && needed.Length > 0;
+        if (needsRowDecoder || pruner.MayDrop || bufferBytes > _run.Topics.Memory.MaxBytes / BudgetShare)
         {
             return RowBatch.Of(await ScanAsync(keepsPartitions, cancellation));
         }
 
         var plan = await logs.PlanAsync(_source, range, keepsPartitions, cancellation);
         var scan = new ChunkScan(_source, needed, plan, logs, _functions.Dialect, _run);
-        return [.. plan.Parts.Select(part => ReadBatchesAsync(scan.ReadAsync(part, cancellation), slots, pruning, range.Summaries))];
+        return [.. plan.Parts.Select(part => ReadBatchesAsync(scan.ReadAsync(part, cancellation), slots, pruner, range.Summaries))];
     }
 
     /// <summary>For each column of a row, the column of a <see cref="Chunk"/> that has its values; -1 if the query does not need it.</summary>
     private int[] NeededSlots()
     {
-        // Both have the keys, the values, and then the record's time, partition and offset. WINDOW and WITHIN use ROWTIME without naming it.
-        var slots = Rows.Scope.Columns
-            .Select((column, index) => _isNamed(column.Name) || (index == _rowTime && !_functions.Dialect.Rules.HasRecordColumns) ? index : -1)
-            .ToArray();
-        slots[_rowTime] = _time is null || slots[_rowTime] < 0 ? slots[_rowTime] : ChunkDecoder.TimeSlotOf(_source);
+        // Rows and chunks both have the keys, the values, and then the record's time, partition and offset.
+        var columns = Rows.Scope.Columns;
+        var slots = new int[columns.Count];
+        for (var index = 0; index < slots.Length; index++)
+        {
+            // WINDOW and WITHIN use ROWTIME without naming it.
+            var isImplicitlyUsed = index == _rowTime && !_functions.Dialect.Rules.HasRecordColumns;
+            var isNeeded = _isNamed(columns[index].Name) || isImplicitlyUsed;
+            slots[index] = isNeeded ? index : -1;
+        }
+
+        if (_time is not null && slots[_rowTime] >= 0)
+        {
+            slots[_rowTime] = ChunkDecoder.TimeSlotOf(_source);
+        }
+
         return slots;
     }
 
-    private async IAsyncEnumerable<Batch> ReadBatchesAsync(IAsyncEnumerable<Chunk> chunks, int[] slots, ScanPruner pruning, BlockSummaries? summaries)
+    private async IAsyncEnumerable<Batch> ReadBatchesAsync(IAsyncEnumerable<Chunk> chunks, int[] slots, ScanPruner pruner, BlockSummaries? summaries)
     {
         using var scratch = new Scratch(_run.Memory);
         var learner = summaries?.Learn();
@@ -54,18 +79,19 @@ internal sealed partial class SourceRows
         {
             learner?.See(chunk, slots);
             var from = 0;
+            // Irregular records interrupt the columnar rows. The empty entry at the end emits the last run of rows.
             foreach (var (row, records) in chunk.Irregular.Append(new IrregularRecords(chunk.Count, [])))
             {
                 if (row > from)
                 {
                     scratch.Reset();
                     var columns = Array.ConvertAll(slots, slot => slot < 0 ? null : chunk.Columns[slot]!.Unpack(from, row - from, scratch));
-                    yield return new ColumnBatch(columns, row - from, scratch) { Admits = pruning.HasConditions ? pruning.Admits : null };
+                    yield return new ColumnBatch(columns, row - from, scratch) { Admits = pruner.HasConditions ? pruner.Admits : null };
                 }
 
                 if (records.Count > 0)
                 {
-                    yield return new RowBatch(ReadAsync(records.ToAsyncEnumerable(), pruning, learner));
+                    yield return new RowBatch(ReadAsync(records.ToAsyncEnumerable(), pruner, learner));
                 }
 
                 from = row;

@@ -7,10 +7,16 @@ internal sealed partial class SourceRows
     private Lazy<IReadOnlyList<byte[]>?> _indexKeys = new(() => null);
 
     /// <returns>The line for EXPLAIN; null if the source is not read through a key index.</returns>
-    public async Task<string?> ExplainLookupAsync(CancellationToken cancellation) =>
-        _indexKeys.Value is { } keys && await _run.Topics.HasKeyIndexAsync(_source.Topic, keys[0], cancellation)
-            ? $"Key index lookup on {Shown(_source.Name)}: {keys.Count} {(keys.Count == 1 ? "key" : "keys")}"
-            : null;
+    public async Task<string?> ExplainLookupAsync(CancellationToken cancellation)
+    {
+        if (_indexKeys.Value is not { } keys || !await _run.Topics.HasKeyIndexAsync(_source.Topic, keys[0], cancellation))
+        {
+            return null;
+        }
+
+        var noun = keys.Count == 1 ? "key" : "keys";
+        return $"Key index lookup on {Shown(_source.Name)}: {keys.Count} {noun}";
+    }
 
     /// <returns>Null if the source has to be read in another way.</returns>
     private async Task<IAsyncEnumerable<object?[]>?> LookUpAsync(CancellationToken cancellation)
@@ -20,8 +26,9 @@ internal sealed partial class SourceRows
             return null;
         }
 
-        // The records of some keys say nothing about their blocks, so no summaries are learned.
-        var pruning = Prune();
-        return await _run.Topics.LookUpAsync(_source, keys, pruning.Range(), cancellation) is { } records ? ReadAsync(records, pruning, null) : null;
+        var pruner = Prune();
+        var records = await _run.Topics.LookUpAsync(_source, keys, pruner.Range(), cancellation);
+        // A lookup sees only a few records of each block, so it cannot learn block summaries.
+        return records is null ? null : ReadAsync(records, pruner, learner: null);
     }
 }

@@ -42,41 +42,60 @@ internal sealed partial class SourceRows
         _functions = functions;
         _run = run;
         _time = RowTime.Of(source);
-        var time = functions.Dialect.TimeType;
-        List<ScopeColumn> keys =
-            [.. source.Keys.Select(ColumnOf), .. source.Window is null ? [] : Bounds.Select(bound => ColumnOf(new(bound, time)))];
+        var timeType = functions.Dialect.TimeType;
+        var keys = source.Keys.Select(ColumnOf).ToList();
+        if (source.Window is not null)
+        {
+            keys.AddRange(Bounds.Select(bound => ColumnOf(new Column(bound, timeType))));
+        }
+
         keys = keys.ConvertAll(key => key with { IsKey = source.IsTable });
         List<ScopeColumn> selectable = [.. keys, .. source.Values.Select(ColumnOf), .. source.Headers.Select(header => ColumnOf(header.Column))];
-        List<ScopeColumn> all = [.. selectable];
+        List<ScopeColumn> allColumns = [.. selectable];
         _firstValue = keys.Count;
         if (source.Decoder is null)
         {
-            _rowTime = Hide("ROWTIME", time);
-            _ofRecord = !functions.Dialect.Rules.HasRecordColumns
-                ? new RecordColumns(keys.Count, _time is null ? _rowTime : -1, -1, -1)
-                : new RecordColumns(
-                    keys.Count, _time is null ? _rowTime : -1, Hide("ROWPARTITION", SqlType.Integer), Hide("ROWOFFSET", SqlType.Bigint));
+            _rowTime = AddHiddenColumn("ROWTIME", timeType);
+            // With a TIMESTAMP column, ROWTIME is known only after the record is decoded.
+            var timeIndex = _time is null ? _rowTime : -1;
+            var partitionIndex = -1;
+            var offsetIndex = -1;
+            if (functions.Dialect.Rules.HasRecordColumns)
+            {
+                partitionIndex = AddHiddenColumn("ROWPARTITION", SqlType.Integer);
+                offsetIndex = AddHiddenColumn("ROWOFFSET", SqlType.Bigint);
+            }
+
+            _ofRecord = new RecordColumns(keys.Count, timeIndex, partitionIndex, offsetIndex);
         }
         else
         {
             _ofRecord = new RecordColumns(0, IndexOf("_timestamp"), IndexOf("_partition"), IndexOf("_offset"));
         }
 
-        Rows = Relation.Of(new Scope(all), selectable, SplitAsync, run) with
+        Rows = Relation.Of(new Scope(allColumns), selectable, SplitAsync, run) with
         {
             Keys = source.IsTable ? [.. keys.Select(column => column.Name)] : [],
             CountAsync = CountAsync,
         };
-        Rows = HasBatches ? Rows.WithBatches(SplitBatchesAsync, run) : Rows;
+        if (HasBatches)
+        {
+            Rows = Rows.WithBatches(SplitBatchesAsync, run);
+        }
 
-        int IndexOf(string column) => all.FindLastIndex(scopeColumn => scopeColumn.Name == column);
+        int IndexOf(string column) => allColumns.FindLastIndex(scopeColumn => scopeColumn.Name == column);
 
-        int Hide(string column, SqlType type)
+        int AddHiddenColumn(string column, SqlType type)
         {
             // A column of the source itself may be shown with the same name.
             var hidden = ColumnOf(new Column(column, type));
-            all.Add(IndexOf(hidden.Name) >= 0 ? hidden with { Name = $"${column}" } : hidden);
-            return all.Count - 1;
+            if (IndexOf(hidden.Name) >= 0)
+            {
+                hidden = hidden with { Name = $"${column}" };
+            }
+
+            allColumns.Add(hidden);
+            return allColumns.Count - 1;
         }
     }
 
@@ -88,8 +107,16 @@ internal sealed partial class SourceRows
     {
         _conditions = conditions;
 
-        // Parameters have no values yet while a statement is only described.
-        _keys = _functions.Dialect.Rules.MarksConstants ? new(FindKeys) : new(FindKeys());
+        if (_functions.Dialect.Rules.MarksConstants)
+        {
+            // Deferred, because parameters have no values yet while a statement is only described.
+            _keys = new(valueFactory: FindKeys);
+        }
+        else
+        {
+            _keys = new(value: FindKeys());
+        }
+
         _indexKeys = new(() => new KeyFinder(_source, _name, conditions, _functions).FindForIndex());
     }
 
@@ -110,7 +137,8 @@ internal sealed partial class SourceRows
     {
         var finder = new KeyFinder(_source, _name, _conditions, _functions);
         var keys = finder.Find(_isFilledHere);
-        if (keys is null && _source.IsTable && Run.IsOff(_functions.Settings, TableScans) && !finder.NamesKeys())
+        var needsTableScan = keys is null && _source.IsTable;
+        if (needsTableScan && Run.IsOff(_functions.Settings, TableScans) && !finder.NamesKeys())
         {
             throw new SqlException(
                 $"This query would read the whole table, and {TableScans} is false. Name the keys in WHERE, or set it to true.");
@@ -121,59 +149,107 @@ internal sealed partial class SourceRows
 
     private ScanPruner Prune() => new(Rows.Scope, _ofRecord, _conditions, _functions);
 
-    private RecordRange RangeOf(ScanPruner pruning) => pruning.Range() with
+    private RecordRange RangeOf(ScanPruner pruner)
     {
-        Summaries = _source is { IsTable: false, Decoder: null } && pruning.BoundedColumns() is { Count: > 0 } columns ? new(_source, columns) : null,
-    };
+        var range = pruner.Range();
+        if (_source is { IsTable: false, Decoder: null } && pruner.BoundedColumns() is { Count: > 0 } columns)
+        {
+            return range with { Summaries = new BlockSummaries(_source, columns) };
+        }
 
-    private async Task<long> CountAsync() =>
-        _count ??= _keys.Value?.Count ?? await _run.Topics.CountAsync(_source, RangeOf(Prune()), _run.Cancellation);
+        return range;
+    }
 
-    private async Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> SplitAsync(bool keepsPartitions, CancellationToken cancellation) =>
-        await LookUpAsync(cancellation) is { } found ? [found] : await ScanAsync(keepsPartitions, cancellation);
+    private async Task<long> CountAsync()
+    {
+        _count ??= _keys.Value?.Count;
+        _count ??= await _run.Topics.CountAsync(_source, RangeOf(Prune()), _run.Cancellation);
+        return _count.Value;
+    }
+
+    private async Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> SplitAsync(
+        bool keepsPartitions, CancellationToken cancellation)
+    {
+        if (await LookUpAsync(cancellation) is { } found)
+        {
+            return [found];
+        }
+
+        return await ScanAsync(keepsPartitions, cancellation);
+    }
 
     private async Task<IReadOnlyList<IAsyncEnumerable<object?[]>>> ScanAsync(bool keepsPartitions, CancellationToken cancellation)
     {
-        var pruning = Prune();
-        var range = RangeOf(pruning);
-        var parts = _keys.Value is { } keys
-            ? [keys.ToAsyncEnumerable().SelectMany(key => _run.Topics.ReadAsync(_source, key, cancellation).Where(record => IsOf(record.Key, key)))]
-            : await _run.Topics.SplitAsync(_source, range, keepsPartitions, cancellation);
-        if (_source.IsTable && _keys.Value is null && _run.Topics.FindKeyless(_source) is var (count, partition, offset))
+        var pruner = Prune();
+        var range = RangeOf(pruner);
+        IReadOnlyList<IAsyncEnumerable<StoredRecord>> parts;
+        if (_keys.Value is { } keys)
         {
-            _run.Dropped.AddDropped(new DropCause("a table needs keys", Topic: _source.Topic, Partition: partition, Offset: offset), count);
+            parts = [keys.ToAsyncEnumerable().SelectMany(key => ReadRecordsOfKey(key, cancellation))];
+        }
+        else
+        {
+            parts = await _run.Topics.SplitAsync(_source, range, keepsPartitions, cancellation);
+            ReportKeylessRecords();
         }
 
-        return [.. parts.Select(part => _source.Decoder is null ? ReadAsync(part, pruning, range.Summaries?.Learn()) : DecodeAsync(part, pruning))];
+        if (_source.Decoder is not null)
+        {
+            return [.. parts.Select(part => DecodeAsync(part, pruner))];
+        }
+
+        return [.. parts.Select(part => ReadAsync(part, pruner, range.Summaries?.Learn()))];
     }
 
-    private bool IsOf(byte[]? key, byte[] wanted) => key is not null && key.AsSpan().StartsWith(wanted)
-        && key.Length - wanted.Length == (_source.Window is { } window ? KeyWindow.LengthOf(window) : 0);
+    private IAsyncEnumerable<StoredRecord> ReadRecordsOfKey(byte[] key, CancellationToken cancellation) =>
+        _run.Topics.ReadAsync(_source, key, cancellation).Where(record => IsOf(record.Key, key));
 
-    private async IAsyncEnumerable<object?[]> DecodeAsync(IAsyncEnumerable<StoredRecord> records, ScanPruner pruning)
+    private void ReportKeylessRecords()
+    {
+        if (_source.IsTable && _run.Topics.FindKeyless(_source) is { } keyless)
+        {
+            var cause = new DropCause(
+                "a table needs keys", Topic: _source.Topic, Partition: keyless.Partition, Offset: keyless.Offset);
+            _run.Dropped.AddDropped(cause, keyless.Count);
+        }
+    }
+
+    private bool IsOf(byte[]? key, byte[] wanted)
+    {
+        if (key is null || !key.AsSpan().StartsWith(wanted))
+        {
+            return false;
+        }
+
+        var windowLength = _source.Window is { } window ? KeyWindow.LengthOf(window) : 0;
+        return key.Length == wanted.Length + windowLength;
+    }
+
+    private async IAsyncEnumerable<object?[]> DecodeAsync(IAsyncEnumerable<StoredRecord> records, ScanPruner pruner)
     {
         var decode = _source.Decoder!([.. _source.Values.Select(column => _isNamed(column.Name))]);
-        using var decoding = new PeakMemory(_run.Memory);
-        var known = new object?[Rows.Scope.Columns.Count];
+        using var decodingMemory = new PeakMemory(_run.Memory);
+        var probeRow = new object?[Rows.Scope.Columns.Count];
         await foreach (var record in records)
         {
-            _ofRecord.Fill(known, record);
-            if (pruning.Admits(known))
+            _ofRecord.Fill(probeRow, record);
+            if (pruner.Admits(probeRow))
             {
-                decoding.Fit(NestedGrowth * LengthOf(record));
+                decodingMemory.Fit(NestedGrowth * LengthOf(record));
                 yield return decode(record);
             }
         }
     }
 
-    private async IAsyncEnumerable<object?[]> ReadAsync(IAsyncEnumerable<StoredRecord> records, ScanPruner pruning, BlockSummaries.Learner? learner)
+    private async IAsyncEnumerable<object?[]> ReadAsync(IAsyncEnumerable<StoredRecord> records, ScanPruner pruner, BlockSummaries.Learner? learner)
     {
-        var keys = _source.CreateKeyFormat();
-        var values = _source.CreateValueFormat().Only(column => column == _source.TimeColumn || _isNamed(Shown(column)));
-        using var decoding = new PeakMemory(_run.Memory);
-        var growth = Rows.Selectable.Any(column => column.Type is ArrayType or MapType or StructType) ? NestedGrowth : FlatGrowth;
+        var keyFormat = _source.CreateKeyFormat();
+        var valueFormat = _source.CreateValueFormat().Only(column => column == _source.TimeColumn || _isNamed(Shown(column)));
+        using var decodingMemory = new PeakMemory(_run.Memory);
+        var hasCollections = Rows.Selectable.Any(column => column.Type is ArrayType or MapType or StructType);
+        var growth = hasCollections ? NestedGrowth : FlatGrowth;
         var width = Rows.Scope.Columns.Count;
-        var named = _ofRecord with { Time = IfNamed(_ofRecord.Time), Partition = IfNamed(_ofRecord.Partition), Offset = IfNamed(_ofRecord.Offset) };
+        var usedRecordColumns = _ofRecord with { Time = KeepIfUsed(_ofRecord.Time), Partition = KeepIfUsed(_ofRecord.Partition), Offset = KeepIfUsed(_ofRecord.Offset) };
         var row = new object?[width];
         await foreach (var record in records)
         {
@@ -182,9 +258,9 @@ internal sealed partial class SourceRows
                 continue;
             }
 
-            decoding.Fit(growth * LengthOf(record));
-            named.Fill(row, record);
-            var isNeeded = TryRead(record, row, keys, values, pruning);
+            decodingMemory.Fit(growth * LengthOf(record));
+            usedRecordColumns.Fill(row, record);
+            var isNeeded = TryRead(record, row, keyFormat, valueFormat, pruner);
 
             // A block with a dropped record gets no summary of its values, so that the next query reports the record too.
             learner?.See(record, row, isDecoded: isNeeded);
@@ -195,27 +271,40 @@ internal sealed partial class SourceRows
             }
         }
 
-        // WINDOW and WITHIN use ROWTIME without naming it.
-        int IfNamed(int column) =>
-            column >= 0 && (!_functions.Dialect.Rules.HasRecordColumns || _isNamed(Rows.Scope.Columns[column].Name)) ? column : -1;
+        int KeepIfUsed(int column)
+        {
+            if (column < 0)
+            {
+                return -1;
+            }
+
+            // WINDOW and WITHIN use ROWTIME without naming it.
+            var isUsed = !_functions.Dialect.Rules.HasRecordColumns || _isNamed(Rows.Scope.Columns[column].Name);
+            return isUsed ? column : -1;
+        }
     }
 
     /// <param name="row">May have the values of a record that was left out.</param>
     /// <returns>False where the record is not needed, cannot be read or has no time.</returns>
-    private bool TryRead(in StoredRecord record, object?[] row, RowFormat keys, RowFormat values, ScanPruner pruning)
+    private bool TryRead(in StoredRecord record, object?[] row, RowFormat keyFormat, RowFormat valueFormat, ScanPruner pruner)
     {
         object?[]? key = null;
         RowProblem? problem;
         try
         {
-            key = ReadKey(record, row, keys);
-            var isNeeded = pruning.Admits(row);
-            if (isNeeded && ReadValue(record, row, key, values))
+            key = ReadKey(record, row, keyFormat);
+            if (!pruner.Admits(row))
+            {
+                problem = RowProblems.TakeFailure(row, null);
+            }
+            else if (ReadValue(record, row, key, valueFormat))
             {
                 return true;
             }
-
-            problem = isNeeded ? new RowProblem(DropCauses.NoTime(_source), null, row) : RowProblems.TakeFailure(row, null);
+            else
+            {
+                problem = new RowProblem(DropCauses.NoTime(_source), null, row);
+            }
         }
         catch (Exception e) when (e is not Schemas.RegistryException && !FailureClassifier.IsTransient(e))
         {
@@ -224,35 +313,43 @@ internal sealed partial class SourceRows
 
         if (problem is not null)
         {
-            _run.Report(problem with { Drop = problem.Drop! with { Topic = _source.Topic, Partition = record.Partition, Offset = record.Offset } });
+            var drop = problem.Drop! with { Topic = _source.Topic, Partition = record.Partition, Offset = record.Offset };
+            _run.Report(problem with { Drop = drop });
         }
 
         return false;
     }
 
-    private object?[] ReadKey(in StoredRecord record, object?[] row, RowFormat keys)
+    private object?[] ReadKey(in StoredRecord record, object?[] row, RowFormat keyFormat)
     {
         var key = record.Key ?? [];
         var count = _source.Keys.Count;
         if (_source.Window is { } window)
         {
             var windowed = WindowedKey.Read(key, window);
-            (key, row[count], row[count + 1]) = (windowed.Key, windowed.Start, windowed.End);
+            key = windowed.Key;
+            row[count] = windowed.Start;
+            row[count + 1] = windowed.End;
         }
 
-        var values = count == 0 ? [] : record.Key is null ? new object?[count] : keys.Read(key);
+        if (count == 0)
+        {
+            return [];
+        }
+
+        var values = record.Key is null ? new object?[count] : keyFormat.Read(key);
         values.AsSpan().CopyTo(row);
         return values;
     }
 
-    private bool ReadValue(in StoredRecord record, object?[] row, object?[] key, RowFormat values)
+    private bool ReadValue(in StoredRecord record, object?[] row, object?[] key, RowFormat valueFormat)
     {
-        var value = values.Read(record.Value!);
+        var value = valueFormat.Read(record.Value!);
         value.AsSpan(0, _source.Values.Count).CopyTo(row.AsSpan(_firstValue));
         if (_time is not null)
         {
-            var own = DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs);
-            var time = _time.Read(new Record<SqlKey, object?[]>(new SqlKey(key), value, own), default).ToUnixTimeMilliseconds();
+            var recordTime = DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs);
+            var time = _time.Read(new Record<SqlKey, object?[]>(new SqlKey(key), value, recordTime), default).ToUnixTimeMilliseconds();
             if (time < 0)
             {
                 return false;
@@ -264,8 +361,15 @@ internal sealed partial class SourceRows
         for (var i = 0; i < _source.Headers.Count; i++)
         {
             var name = _source.Headers[i].Header;
-            row[_firstValue + _source.Values.Count + i] =
-                name is null ? AllHeaders(record) : (record.Headers ?? []).LastOrDefault(header => header.Key == name).Value;
+            var column = _firstValue + _source.Values.Count + i;
+            if (name is null)
+            {
+                row[column] = AllHeaders(record);
+            }
+            else
+            {
+                row[column] = record.Headers?.LastOrDefault(header => header.Key == name).Value;
+            }
         }
 
         return true;

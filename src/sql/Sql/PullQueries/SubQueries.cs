@@ -12,6 +12,8 @@ internal sealed class SubQueries
     /// <summary>The maximum number of cached results, and their bytes.</summary>
     private const int MaxKnown = 10_000;
     private const int MaxKnownBytes = 16 << 20;
+    private const int CacheBudgetDivisor = 32;
+    private const int StackBlockBytes = 64 << 10;
 
     /// <summary>How many subqueries are being evaluated within each other on this thread.</summary>
     private static readonly ThreadLocal<int> Depth = new();
@@ -22,9 +24,9 @@ internal sealed class SubQueries
     private readonly FunctionCatalog _functions;
     private readonly Run _run;
     private readonly Lock _lock = new();
-    private readonly Dictionary<object?[], Found> _known = new(RowEqualityComparer.Instance);
+    private readonly Dictionary<object?[], SubQueryResult> _known = new(RowEqualityComparer.Instance);
     private long _knownBytes;
-    private Found? _only;
+    private SubQueryResult? _only;
 
     private SubQueries(SubQueryKind kind, Relation rows, OuterColumns outer, FunctionCatalog functions, Run run)
     {
@@ -51,81 +53,98 @@ internal sealed class SubQueries
         }
 
         var results = new SubQueries(query.Kind, rows, outer, functions, run);
-        var count = outer.Arguments.Count;
+        var outerCount = outer.Arguments.Count;
+        Expression[] operand = value is null ? [] : [value];
         return new Computed(
             $"{query.Kind} ({query.Text})",
-            [.. outer.Arguments, .. value is null ? [] : new[] { value }],
-            arguments => results.Compile([.. arguments.Take(count)], arguments.Skip(count).FirstOrDefault()));
+            [.. outer.Arguments, .. operand],
+            arguments => results.Compile([.. arguments.Take(outerCount)], arguments.Skip(outerCount).FirstOrDefault()));
     }
 
     private Compiled Compile(Compiled[] arguments, Compiled? value)
     {
-        Found Respond(object?[] row) => _only ?? Ask(Parts.ValuesOf(arguments, row));
+        SubQueryResult GetResult(object?[] row) => _only ?? Ask(Parts.ValuesOf(arguments, row));
         if (_kind == SubQueryKind.Exists)
         {
-            return new Compiled(SqlType.Boolean, row => Respond(row).Values.Count > 0);
+            return new Compiled(SqlType.Boolean, row => GetResult(row).Values.Count > 0);
         }
 
         var type = _rows.Selectable[0].Type;
         switch (_kind)
         {
             case SubQueryKind.Value:
-                return new Compiled(type, row => Respond(row).Values is [var single] ? single : null);
+                return new Compiled(type, row => GetResult(row).Values is [var single] ? single : null);
             case SubQueryKind.Array:
-                return new Compiled(new ArrayType(type), row => Respond(row).Values);
+                return new Compiled(new ArrayType(type), row => GetResult(row).Values);
         }
 
-        var both = _functions.Dialect.Unify(value!, new Compiled(type, row => row[0]), "IN")?.Values
+        var unified = _functions.Dialect.Unify(value!, new Compiled(type, row => row[0]), "IN")?.Values
             ?? throw new SqlException($"IN cannot compare {value!.Type} with the {type} that the query gives.");
-        var operand = both[0];
-        var item = both[1];
-        return _functions.Dialect.Rules.HasThreeValuedLogic
-            ? new Compiled(SqlType.Boolean, row => Respond(row).Contains(operand.Evaluate(row), item))
-            : new Compiled(SqlType.Boolean, row => operand.Evaluate(row) is { } wanted && Respond(row).Contains(wanted, item) == true);
+        var operand = unified[0];
+        var item = unified[1];
+        if (_functions.Dialect.Rules.HasThreeValuedLogic)
+        {
+            return new Compiled(SqlType.Boolean, row => GetResult(row).Contains(operand.Evaluate(row), item));
+        }
+
+        return new Compiled(
+            SqlType.Boolean, row => operand.Evaluate(row) is { } wanted && GetResult(row).Contains(wanted, item) == true);
     }
 
-    private Found Ask(object?[] arguments)
+    private SubQueryResult Ask(object?[] arguments)
     {
         lock (_lock)
         {
-            if (_known.TryGetValue(arguments, out var known))
+            if (_known.TryGetValue(arguments, out var cached))
             {
-                return known;
+                return cached;
             }
 
             // Everything that the subquery reads is in memory, so this does not block.
             _outer.Values = arguments;
-            using var held = _run.Hold();
-            var found = Find(held);
-            var bytes = held.Bytes + Sizes.Of(arguments) + (3 * Sizes.Entry);
-            held.Dispose();
-            if (_known.Count == MaxKnown || _knownBytes + bytes > Math.Min(MaxKnownBytes, _run.Topics.Memory.MaxBytes / 32))
+            using var reservation = _run.Hold();
+            var result = Find(reservation);
+            var bytes = reservation.Bytes + Sizes.Of(arguments) + (3 * Sizes.Entry);
+            reservation.Dispose();
+            ReserveCacheSpace(bytes);
+            if (!_outer.ReadsChangingRows)
             {
-                _known.Clear();
-                _run.Memory.Add(-_knownBytes);
-                _knownBytes = 0;
+                _known[arguments] = result;
             }
 
-            _run.Memory.Add(bytes);
-            _knownBytes += bytes;
-
-            return _outer.ReadsChangingRows ? found : _known[arguments] = found;
+            return result;
         }
     }
 
+    /// <summary>Clears the cache first if it is full. The caller holds the lock.</summary>
+    private void ReserveCacheSpace(long bytes)
+    {
+        var maxBytes = Math.Min(MaxKnownBytes, _run.Topics.Memory.MaxBytes / CacheBudgetDivisor);
+        if (_known.Count == MaxKnown || _knownBytes + bytes > maxBytes)
+        {
+            _known.Clear();
+            _run.Memory.Add(-_knownBytes);
+            _knownBytes = 0;
+        }
+
+        _run.Memory.Add(bytes);
+        _knownBytes += bytes;
+    }
+
     /// <summary>Each query of a WITH can have the one before as its subquery, so the parser's limits do not bound the stack that they need.</summary>
-    private Found Find(Run.Holding held)
+    private SubQueryResult Find(Run.Holding reservation)
     {
         // Two levels always fit. With what the runtime keeps free, these blocks hold the longest expression.
-        const int Unchecked = 2, Blocks = 8;
+        const int UncheckedLevels = 2, RequiredBlocks = 8;
         try
         {
-            if (Depth.Value++ >= Unchecked && !HasStack(Blocks))
+            Depth.Value++;
+            if (Depth.Value > UncheckedLevels && !HasStack(RequiredBlocks))
             {
                 throw SqlError.Of(SqlError.StatementTooComplex, "stack depth limit exceeded");
             }
 
-            return FindAsync(held).GetAwaiter().GetResult();
+            return FindAsync(reservation).GetAwaiter().GetResult();
         }
         finally
         {
@@ -142,19 +161,20 @@ internal sealed class SubQueries
             return false;
         }
 
-        Span<byte> block = stackalloc byte[blocks > 0 ? 64 << 10 : 0];
+        var blockBytes = blocks > 0 ? StackBlockBytes : 0;
+        Span<byte> block = stackalloc byte[blockBytes];
         return block.IsEmpty || HasStack(blocks - 1);
     }
 
     /// <exception cref="SqlException">There are several rows, and one value is wanted.</exception>
-    private async Task<Found> FindAsync(Run.Holding held)
+    private async Task<SubQueryResult> FindAsync(Run.Holding reservation)
     {
         var values = new List<object?>();
         await foreach (var row in _rows.Read())
         {
             if (_kind == SubQueryKind.Exists)
             {
-                return new Found([true]);
+                return new SubQueryResult([true]);
             }
 
             if (values.Count > 0 && _kind == SubQueryKind.Value)
@@ -162,27 +182,32 @@ internal sealed class SubQueries
                 throw SqlError.Of(SqlError.CardinalityViolation, "A query in the place of a value has more than one row.");
             }
 
-            held.Add(row);
+            reservation.Add(row);
             values.Add(row[0]);
         }
 
-        return new Found(values);
+        return new SubQueryResult(values);
     }
 
     /// <summary>The result of one run of the subquery.</summary>
-    private sealed class Found(List<object?> values)
+    private sealed class SubQueryResult(List<object?> values)
     {
         private HashSet<object?[]>? _set;
 
         public List<object?> Values => values;
 
         /// <param name="cast">Takes a row with one of the values, and gives it the type of the comparison.</param>
-        /// <returns>Null where a null leaves the result open.</returns>
+        /// <returns>Null if a NULL makes the result unknown, as in three-valued logic.</returns>
         public bool? Contains(object? wanted, Compiled cast)
         {
-            if (values.Count == 0 || wanted is null)
+            if (values.Count == 0)
             {
-                return values.Count == 0 ? false : null;
+                return false;
+            }
+
+            if (wanted is null)
+            {
+                return null;
             }
 
             if (Volatile.Read(ref _set) is null)
@@ -193,7 +218,12 @@ internal sealed class SubQueries
                 }
             }
 
-            return _set!.Contains([wanted]) ? true : _set.Contains([null]) ? null : false;
+            if (_set!.Contains([wanted]))
+            {
+                return true;
+            }
+
+            return _set.Contains([null]) ? null : false;
         }
     }
 }
