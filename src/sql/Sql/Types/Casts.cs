@@ -6,6 +6,10 @@ namespace Milena.Sql.Types;
 /// <summary>Turns values of one type into another.</summary>
 internal static class Casts
 {
+    /// <summary>The decimal digits of the largest INTEGER and BIGINT.</summary>
+    private const int IntegerDigits = 10;
+    private const int BigintDigits = 19;
+
     /// <summary>Finds the conversion between two types; null if there is none.</summary>
     /// <param name="from">Null for NULL.</param>
     /// <param name="isExact">Whether the conversion throws instead of changing a number or a truth value.</param>
@@ -17,11 +21,22 @@ internal static class Casts
         }
 
         var cast = FindAny(from, to, isExact);
-        return isExact && cast is not null && (to == SqlType.Integer || to == SqlType.Bigint || to == SqlType.Boolean || to is DecimalType)
-            ? value => cast(value) is var result && IsSame(value, result)
-                ? result
-                : throw new ArithmeticException($"{Values.TextOf(value, from)} does not fit into {to}.")
-            : cast;
+        var canChangeValue = to == SqlType.Integer || to == SqlType.Bigint || to == SqlType.Boolean || to is DecimalType;
+        if (cast is null || !isExact || !canChangeValue)
+        {
+            return cast;
+        }
+
+        return value =>
+        {
+            var result = cast(value);
+            if (!IsSame(value, result))
+            {
+                throw new ArithmeticException($"{Values.TextOf(value, from)} does not fit into {to}.");
+            }
+
+            return result;
+        };
     }
 
     private static bool IsSame(object value, object? result) => (value, result) switch
@@ -29,7 +44,8 @@ internal static class Casts
         (string text, bool) => IsBoolean(text.Trim()),
         (double number, decimal or WideDecimal) => Decimals.Compare(Decimals.Of(number), result) == 0,
         (double number, _) => number == Convert.ToDouble(result, CultureInfo.InvariantCulture),
-        _ => Decimals.Compare(value is string text ? Decimals.Parse(text) : value, result!) == 0,
+        (string text, _) => Decimals.Compare(Decimals.Parse(text), result!) == 0,
+        _ => Decimals.Compare(value, result!) == 0,
     };
 
     private static Func<object, object?>? FindAny(SqlType from, SqlType to, bool isExact)
@@ -48,30 +64,50 @@ internal static class Casts
             _ when from == SqlType.Timestamp && to == SqlType.Time => value => Values.TimeOfDay((long)value),
             _ when from == SqlType.Timestamp && to == SqlType.Date => value => Values.DaysOf((long)value),
             _ when from == SqlType.Date && to == SqlType.Timestamp => value => Values.MsOf((int)value),
-            (ArrayType source, ArrayType target) when Find(source.Item, target.Item, isExact) is { } item =>
-                value => ((IList)value).Cast<object?>().Select(entry => entry is null ? null : item(entry)).ToList(),
+            (ArrayType source, ArrayType target) when Find(source.Item, target.Item, isExact) is { } castItem =>
+                CreateArrayCast(castItem),
             (MapType source, MapType target)
-                when Find(source.Key, target.Key, isExact) is { } key && Find(source.Value, target.Value, isExact) is { } item =>
-                value => ((IDictionary<object, object?>)value)
-                    .ToDictionary(pair => key(pair.Key)!, pair => pair.Value is null ? null : item(pair.Value)),
+                when Find(source.Key, target.Key, isExact) is { } castKey
+                    && Find(source.Value, target.Value, isExact) is { } castValue =>
+                CreateMapCast(castKey, castValue),
             (StructType source, StructType target) => OfStructs(source, target, isExact),
             _ => null,
         };
     }
+
+    private static Func<object, object?> CreateArrayCast(Func<object, object?> castItem) =>
+        value => ((IList)value).Cast<object?>().Select(item => item is null ? null : castItem(item)).ToList();
+
+    private static Func<object, object?> CreateMapCast(Func<object, object?> castKey, Func<object, object?> castValue) =>
+        value => ((IDictionary<object, object?>)value).ToDictionary(
+            entry => castKey(entry.Key)!,
+            entry => entry.Value is null ? null : castValue(entry.Value));
 
     /// <summary>Whether a string is TRUE, YES, FALSE or NO, or a prefix of one of them.</summary>
     public static bool IsBoolean(string text) =>
         text.Length > 0 && new[] { "TRUE", "YES", "FALSE", "NO" }.Any(word => word.StartsWith(text, StringComparison.OrdinalIgnoreCase));
 
     /// <summary>Whether a value of one type can be used as another type without a CAST.</summary>
-    public static bool IsImplicit(SqlType? from, SqlType to) => from is null || from == to || (from, to) switch
+    public static bool IsImplicit(SqlType? from, SqlType to)
     {
-        (DecimalType left, DecimalType right) => left.Scale <= right.Scale && left.Precision - left.Scale <= right.Precision - right.Scale,
-        (_, DecimalType right) when from == SqlType.Integer => right.Precision - right.Scale >= 10,
-        (_, DecimalType right) when from == SqlType.Bigint => right.Precision - right.Scale >= 19,
-        (DecimalType, _) => to == SqlType.Double,
-        _ => (from == SqlType.Integer && (to == SqlType.Bigint || to == SqlType.Double)) || (from == SqlType.Bigint && to == SqlType.Double),
-    };
+        if (from is null || from == to)
+        {
+            return true;
+        }
+
+        return (from, to) switch
+        {
+            (DecimalType source, DecimalType target) =>
+                source.Scale <= target.Scale && CountIntegerDigits(source) <= CountIntegerDigits(target),
+            (_, DecimalType target) when from == SqlType.Integer => CountIntegerDigits(target) >= IntegerDigits,
+            (_, DecimalType target) when from == SqlType.Bigint => CountIntegerDigits(target) >= BigintDigits,
+            (DecimalType, _) => to == SqlType.Double,
+            _ when from == SqlType.Integer => to == SqlType.Bigint || to == SqlType.Double,
+            _ => from == SqlType.Bigint && to == SqlType.Double,
+        };
+    }
+
+    private static int CountIntegerDigits(DecimalType type) => type.Precision - type.Scale;
 
     /// <summary>The type that values of both can have; null where there is none.</summary>
     public static SqlType? Common(SqlType? first, SqlType? second)
@@ -96,45 +132,51 @@ internal static class Casts
             var left = AsDecimal(first);
             var right = AsDecimal(second);
             var scale = Math.Max(left.Scale, right.Scale);
-            return new DecimalType(Math.Max(left.Precision - left.Scale, right.Precision - right.Scale) + scale, scale);
+            return new DecimalType(Math.Max(CountIntegerDigits(left), CountIntegerDigits(right)) + scale, scale);
         }
 
         return (first, second) switch
         {
-            (ArrayType left, ArrayType right) => Common(left.Item, right.Item) is { } item ? new ArrayType(item) : null,
-            (MapType left, MapType right) =>
-                Common(left.Key, right.Key) is { } key && Common(left.Value, right.Value) is { } value ? new MapType(key, value) : null,
-            (StructType left, StructType right) => Common(left, right),
+            (ArrayType left, ArrayType right) when Common(left.Item, right.Item) is { } item => new ArrayType(item),
+            (MapType left, MapType right)
+                when Common(left.Key, right.Key) is { } key && Common(left.Value, right.Value) is { } value =>
+                new MapType(key, value),
+            (StructType left, StructType right) => MergeStructTypes(left, right),
             _ => null,
         };
     }
 
     /// <summary>A struct type with the fields of both.</summary>
-    private static StructType? Common(StructType left, StructType right)
+    private static StructType? MergeStructTypes(StructType left, StructType right)
     {
-        var fields = left.Fields.Select(field =>
-            (
-                field.Name,
-                Type: right.Fields.Where(same => same.Name == field.Name)
-                    .Select(same => Common(field.Type, same.Type))
-                    .DefaultIfEmpty(field.Type)
-                    .First())).ToList();
-        return fields.Exists(field => field.Type is null)
-            ? null
-            : new StructType(
-                [
-                    .. fields.Select(field => (field.Name, field.Type!)),
-                    .. right.Fields.Where(field => !fields.Exists(same => same.Name == field.Name))
-                ]);
+        var fields = new List<(string Name, SqlType Type)>();
+        foreach (var (name, leftType) in left.Fields)
+        {
+            // Null if the right struct has no such field. The left type is then kept.
+            var rightType = right.Fields.FirstOrDefault(field => field.Name == name).Type;
+            if (Common(leftType, rightType) is not { } commonType)
+            {
+                return null;
+            }
+
+            fields.Add((name, commonType));
+        }
+
+        var onlyInRight = right.Fields.Where(field => !fields.Exists(merged => merged.Name == field.Name));
+        return new StructType([.. fields, .. onlyInRight]);
     }
 
-    public static DecimalType AsDecimal(SqlType type) =>
-        type as DecimalType ?? (type == SqlType.Integer ? new DecimalType(10, 0) : new DecimalType(19, 0));
+    public static DecimalType AsDecimal(SqlType type) => type switch
+    {
+        DecimalType decimalType => decimalType,
+        _ when type == SqlType.Integer => new DecimalType(IntegerDigits, 0),
+        _ => new DecimalType(BigintDigits, 0),
+    };
 
     /// <exception cref="ArithmeticException">The number has more digits before the point than the type.</exception>
     public static object Read(string text, DecimalType type) => Decimals.Fit(Decimals.Parse(text), type);
 
-    /// <summary>Reserves for the text, in which each struct repeats the names of its fields.</summary>
+    /// <summary>Also reserves memory for the text, in which each struct repeats the names of its fields.</summary>
     public static string TextOfCollection(object value, SqlType type)
     {
         Allocations.ReserveEncoding(value, type);
@@ -162,14 +204,10 @@ internal static class Casts
 
     private static Func<object, object?>? FromText(SqlType to) => to switch
     {
-        _ when to == SqlType.Boolean => value => ((string)value).Trim().ToUpperInvariant() is { Length: > 0 } text
-            && ("TRUE".StartsWith(text, StringComparison.Ordinal) || "YES".StartsWith(text, StringComparison.Ordinal)),
+        _ when to == SqlType.Boolean => value => ParseBoolean((string)value),
         _ when to == SqlType.Integer => value => int.Parse(((string)value).Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture),
         _ when to == SqlType.Bigint => value => long.Parse(((string)value).Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture),
-        _ when to == SqlType.Double =>
-            value => double.Parse(((string)value).Trim(), NumberStyles.Float, CultureInfo.InvariantCulture) is var number && double.IsFinite(number)
-                ? number
-                : throw new FormatException($"'{value}' is no number."),
+        _ when to == SqlType.Double => value => ParseFiniteDouble((string)value),
         _ when to == SqlType.Bytes => value => Values.OfBase64(((string)value).Trim()),
         _ when to == SqlType.Date => value => TimeTexts.ParseDate(((string)value).Trim()),
         _ when to == SqlType.Time => value => TimeTexts.ParseTime(((string)value).Trim()),
@@ -177,13 +215,61 @@ internal static class Casts
         _ => null,
     };
 
+    private static bool ParseBoolean(string text)
+    {
+        var prefix = text.Trim().ToUpperInvariant();
+        if (prefix.Length == 0)
+        {
+            return false;
+        }
+
+        return "TRUE".StartsWith(prefix, StringComparison.Ordinal) || "YES".StartsWith(prefix, StringComparison.Ordinal);
+    }
+
+    private static double ParseFiniteDouble(string text)
+    {
+        var number = double.Parse(text.Trim(), NumberStyles.Float, CultureInfo.InvariantCulture);
+        if (!double.IsFinite(number))
+        {
+            throw new FormatException($"'{text}' is no number.");
+        }
+
+        return number;
+    }
+
+    /// <summary>Matches fields by name. A field that the source lacks is null.</summary>
     private static Func<object, object?>? OfStructs(StructType source, StructType target, bool isExact)
     {
-        var fields = target.Fields.Select(field => (From: source.Fields.ToList().FindIndex(entry => entry.Name == field.Name), field.Type)).ToList();
-        var casts = fields.Select(field => field.From < 0 ? _ => null : Find(source.Fields[field.From].Type, field.Type, isExact)).ToList();
-        return casts.Contains(null)
-            ? null
-            : value =>
-                fields.Select((field, index) => field.From >= 0 && ((object?[])value)[field.From] is { } one ? casts[index]!(one) : null).ToArray();
+        var sourceNames = source.Fields.Select(field => field.Name).ToList();
+        var fieldCasts = new List<(int SourceIndex, int TargetIndex, Func<object, object?> Cast)>();
+        foreach (var (targetIndex, field) in target.Fields.Index())
+        {
+            var sourceIndex = sourceNames.IndexOf(field.Name);
+            if (sourceIndex < 0)
+            {
+                continue;
+            }
+
+            if (Find(source.Fields[sourceIndex].Type, field.Type, isExact) is not { } cast)
+            {
+                return null;
+            }
+
+            fieldCasts.Add((sourceIndex, targetIndex, cast));
+        }
+
+        return value =>
+        {
+            var result = new object?[target.Fields.Count];
+            foreach (var (sourceIndex, targetIndex, cast) in fieldCasts)
+            {
+                if (((object?[])value)[sourceIndex] is { } fieldValue)
+                {
+                    result[targetIndex] = cast(fieldValue);
+                }
+            }
+
+            return result;
+        };
     }
 }

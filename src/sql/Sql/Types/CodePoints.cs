@@ -1,14 +1,17 @@
 namespace Milena.Sql.Types;
 
-/// <summary>Counts and cuts texts by characters, of which one may be a surrogate pair.</summary>
+/// <summary>Counts and slices strings by Unicode code points, so that a surrogate pair counts as one character.</summary>
 internal static class CodePoints
 {
     public static int Count(ReadOnlySpan<char> text)
     {
         var count = text.Length;
-        for (var at = text.IndexOfAnyInRange('\uDC00', '\uDFFF'); at >= 0 && at < text.Length; at++)
+        for (var index = text.IndexOfAnyInRange('\uDC00', '\uDFFF'); index >= 0 && index < text.Length; index++)
         {
-            count -= char.IsLowSurrogate(text[at]) ? 1 : 0;
+            if (char.IsLowSurrogate(text[index]))
+            {
+                count--;
+            }
         }
 
         return count;
@@ -20,17 +23,17 @@ internal static class CodePoints
     /// <summary>Converts a zero-based index of code points to a UTF-16 index, which is at most the string's length.</summary>
     public static int IndexOf(string text, long characters)
     {
-        var at = (int)Math.Clamp(characters, 0, text.Length);
-        if (!text.AsSpan(0, at).ContainsAnyInRange('\uD800', '\uDFFF'))
+        var index = (int)Math.Clamp(characters, 0, text.Length);
+        if (!text.AsSpan(0, index).ContainsAnyInRange('\uD800', '\uDFFF'))
         {
-            return at;
+            return index;
         }
 
-        for (at = 0; at < text.Length && characters > 0; characters--)
+        for (index = 0; index < text.Length && characters > 0; characters--)
         {
-            at += char.IsSurrogatePair(text, at) ? 2 : 1;
+            index += char.IsSurrogatePair(text, index) ? 2 : 1;
         }
 
-        return at;
+        return index;
     }
 }

@@ -35,20 +35,32 @@ internal static class Decimals
             throw new OverflowException($"A DECIMAL has at most {MaxDigits} digits before and behind the point.");
         }
 
-        var (size, places) = scale < 0 ? (BigInteger.Abs(unscaled) * Power(-scale), 0) : (BigInteger.Abs(unscaled), scale);
-        while (places > NarrowDigits || size > MaxNarrow)
+        var magnitude = BigInteger.Abs(unscaled);
+        if (scale < 0)
         {
-            // Zeros at the end make space for the other digits.
-            if (places == 0 || BigInteger.DivRem(size, 10) is not (var tenth, { IsZero: true }))
-            {
-                return new WideDecimal(size * unscaled.Sign, places);
-            }
-
-            size = tenth;
-            places = places - 1;
+            magnitude *= Power(-scale);
         }
 
-        var bits = (UInt128)size;
+        // Removing trailing zeros from the fraction may make the number fit into a decimal.
+        var places = Math.Max(scale, 0);
+        while (places > NarrowDigits || magnitude > MaxNarrow)
+        {
+            if (places == 0)
+            {
+                return new WideDecimal(magnitude * unscaled.Sign, places);
+            }
+
+            var (leadingDigits, lastDigit) = BigInteger.DivRem(magnitude, 10);
+            if (!lastDigit.IsZero)
+            {
+                return new WideDecimal(magnitude * unscaled.Sign, places);
+            }
+
+            magnitude = leadingDigits;
+            places--;
+        }
+
+        var bits = (UInt128)magnitude;
         return new decimal((int)bits, (int)(bits >> 32), (int)(bits >> 64), unscaled.Sign < 0, (byte)places);
     }
 
@@ -57,31 +69,37 @@ internal static class Decimals
     /// <exception cref="OverflowException">It has more than <see cref="MaxDigits"/> digits.</exception>
     public static object Parse(string text)
     {
-        var at = text.AsSpan().IndexOfAny('e', 'E');
-        if (at < 0 && text.Length <= NarrowDigits)
+        var exponentMark = text.AsSpan().IndexOfAny('e', 'E');
+        if (exponentMark < 0 && text.Length <= NarrowDigits)
         {
             return decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture);
         }
 
-        var digits = (at < 0 ? text : text[..at]).Trim();
+        var digits = (exponentMark < 0 ? text : text[..exponentMark]).Trim();
         var point = digits.IndexOf('.', StringComparison.Ordinal);
-        var exponent = 0;
         if (digits.Length > 2 * MaxDigits)
         {
             throw new OverflowException($"{digits[..NarrowDigits]}… has more than {MaxDigits} digits.");
         }
 
-        var whole = point < 0 ? digits : digits.Remove(point, 1);
-        if (!BigInteger.TryParse(whole, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled)
-            || digits.AsSpan().LastIndexOfAny('+', '-') > 0
-            || (at >= 0 && !int.TryParse(text.AsSpan(at + 1).TrimEnd(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out exponent)))
+        var withoutPoint = point < 0 ? digits : digits.Remove(point, 1);
+        var exponentText = exponentMark < 0 ? "0" : text.AsSpan(exponentMark + 1).TrimEnd();
+        var hasMisplacedSign = digits.AsSpan().LastIndexOfAny('+', '-') > 0;
+        if (hasMisplacedSign
+            || !BigInteger.TryParse(withoutPoint, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var unscaled)
+            || !int.TryParse(exponentText, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var exponent))
         {
             throw new FormatException($"'{text}' is no number.");
         }
 
-        return (point < 0 ? 0L : digits.Length - point - 1) - exponent is >= -MaxDigits and <= MaxDigits and var scale
-            ? Of(unscaled, (int)scale)
-            : throw new OverflowException($"{text} has more than {MaxDigits} digits.");
+        var fractionDigits = point < 0 ? 0L : digits.Length - point - 1;
+        var scale = fractionDigits - exponent;
+        if (scale is < -MaxDigits or > MaxDigits)
+        {
+            throw new OverflowException($"{text} has more than {MaxDigits} digits.");
+        }
+
+        return Of(unscaled, (int)scale);
     }
 
     /// <summary>Converts a DOUBLE. .NET's own conversion would keep only 15 digits.</summary>
@@ -89,9 +107,15 @@ internal static class Decimals
     /// <exception cref="FormatException">The value is infinite, or is not a number.</exception>
     public static object Of(double value, int? count = null)
     {
-        var text = value.ToString(count is { } digits ? $"E{Math.Clamp(digits, 1, NarrowDigits + 1) - 1}" : "R", CultureInfo.InvariantCulture);
+        var format = count is { } digits ? $"E{Math.Clamp(digits, 1, NarrowDigits + 1) - 1}" : "R";
+        var text = value.ToString(format, CultureInfo.InvariantCulture);
         // In this range a decimal has space for all the digits that tell one DOUBLE from another.
-        return Math.Abs(value) is 0 or (> 1e-10 and < 7.9e28) ? decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture) : Parse(text);
+        if (Math.Abs(value) is 0 or (> 1e-10 and < 7.9e28))
+        {
+            return decimal.Parse(text, NumberStyles.Float, CultureInfo.InvariantCulture);
+        }
+
+        return Parse(text);
     }
 
     public static double ToDouble(object value) => Convert.ToDouble(value is WideDecimal ? value.ToString() : value, CultureInfo.InvariantCulture);
@@ -112,7 +136,9 @@ internal static class Decimals
         // A short number such as 1e999 has a long text, which its caller copies again.
         CallGuard.Reserve((int)Growth.Usual * (places + unscaled.GetBitLength()));
         var digits = BigInteger.Abs(unscaled).ToString(CultureInfo.InvariantCulture).PadLeft(places + 1, '0');
-        return $"{(unscaled.Sign < 0 ? "-" : "")}{digits[..^places]}{(places > 0 ? "." : "")}{digits[^places..]}";
+        var sign = unscaled.Sign < 0 ? "-" : "";
+        var point = places > 0 ? "." : "";
+        return $"{sign}{digits[..^places]}{point}{digits[^places..]}";
     }
 
     /// <summary>The type of a literal.</summary>
@@ -126,23 +152,23 @@ internal static class Decimals
     /// <exception cref="ArithmeticException">The number has more digits before the point than the type.</exception>
     public static object Fit(object value, DecimalType type)
     {
-        var whole = Math.Min(type.Precision - type.Scale, MaxDigits);
+        var integerDigits = Math.Min(type.Precision - type.Scale, MaxDigits);
         var scale = Math.Min(type.Scale, MaxDigits);
         if (value is not WideDecimal)
         {
             var places = (byte)Math.Min(scale, NarrowDigits);
             var rounded = Math.Round(Convert.ToDecimal(value, null), places, MidpointRounding.AwayFromZero);
-            // Adding a zero with this scale pads the number with trailing zeros.
-            if (whole <= NarrowDigits && Math.Abs(rounded) >= NarrowPowers[Math.Max(whole, 0)])
+            if (integerDigits <= NarrowDigits && Math.Abs(rounded) >= NarrowPowers[Math.Max(integerDigits, 0)])
             {
                 throw TooLarge(value, type);
             }
 
+            // Adding a zero with this scale pads the number with trailing zeros.
             return rounded + new decimal(0, 0, 0, false, places);
         }
 
         var unscaled = Unscaled(value, scale);
-        if (BigInteger.Abs(unscaled) >= Power(whole + scale))
+        if (BigInteger.Abs(unscaled) >= Power(integerDigits + scale))
         {
             throw TooLarge(value, type);
         }
@@ -151,8 +177,16 @@ internal static class Decimals
     }
 
     /// <param name="places">How many digits stay behind the point; a negative number rounds before it.</param>
-    public static object Round(object value, int places, Rounding rounding) =>
-        places >= PartsOf(value).Scale ? value : Of(Unscaled(value, Math.Max(places, -MaxDigits), rounding), Math.Max(places, -MaxDigits));
+    public static object Round(object value, int places, Rounding rounding)
+    {
+        if (places >= PartsOf(value).Scale)
+        {
+            return value;
+        }
+
+        var scale = Math.Max(places, -MaxDigits);
+        return Of(Unscaled(value, scale, rounding), scale);
+    }
 
     public static object Negate(object value) => value is WideDecimal wide ? wide with { Unscaled = -wide.Unscaled } : -(decimal)value;
 
@@ -169,37 +203,70 @@ internal static class Decimals
 
     /// <param name="sign">+, -, *, / or %.</param>
     /// <param name="type">The type of the result. A quotient is rounded to its scale.</param>
-    /// <param name="isRounded">Whether operands that are <see cref="decimal"/> give one, with 28 digits.</param>
+    /// <param name="isRounded">Whether two <see cref="decimal"/> operands give a result that is rounded to 28 digits.</param>
     /// <exception cref="ArithmeticException">The result does not fit the type, or the divisor is zero.</exception>
     public static object Calculate(string sign, object left, object right, DecimalType type, bool isRounded = false)
     {
         if (left is decimal x && right is decimal y && (isRounded || IsExact(sign, x, y, type)))
         {
-            return Fit(sign switch { "+" => x + y, "-" => x - y, "*" => x * y, "/" => x / y, _ => x % y }, type);
+            return Fit(CalculateNarrow(sign, x, y), type);
         }
 
-        var one = PartsOf(left);
-        var other = PartsOf(right);
-        var common = Math.Max(one.Scale, other.Scale);
-        var own = Math.Min(type.Scale, MaxDigits);
-        var first = one.Unscaled * Power(common - one.Scale);
-        var second = other.Unscaled * Power(common - other.Scale);
-        return Fit(
-            sign switch
-            {
-                "+" => Of(first + second, common),
-                "-" => Of(first - second, common),
-                "*" => Of(one.Unscaled * other.Unscaled, one.Scale + other.Scale),
-                "/" => Of(Divide(first * Power(own) * second.Sign, BigInteger.Abs(second), Rounding.HalfAway), own),
-                _ => Of(first % second, common),
-            },
-            type);
+        return Fit(CalculateWide(sign, left, right, quotientScale: Math.Min(type.Scale, MaxDigits)), type);
     }
 
-    /// <summary>Whether a <see cref="decimal"/> has space for the result. Where it has none, its operators round in silence.</summary>
-    private static bool IsExact(string sign, decimal left, decimal right, DecimalType type) => type.Precision <= NarrowDigits
-        || (sign != "/" && type.Scale < NarrowDigits && NarrowPowers[(NarrowDigits - 1 - type.Scale) / (sign == "*" ? 2 : 1)] is var limit
-            && Math.Abs(left) < limit && Math.Abs(right) < limit);
+    private static decimal CalculateNarrow(string sign, decimal left, decimal right) => sign switch
+    {
+        "+" => left + right,
+        "-" => left - right,
+        "*" => left * right,
+        "/" => left / right,
+        _ => left % right,
+    };
+
+    private static object CalculateWide(string sign, object left, object right, int quotientScale)
+    {
+        var (leftUnscaled, leftScale) = PartsOf(left);
+        var (rightUnscaled, rightScale) = PartsOf(right);
+        var commonScale = Math.Max(leftScale, rightScale);
+        var leftAligned = leftUnscaled * Power(commonScale - leftScale);
+        var rightAligned = rightUnscaled * Power(commonScale - rightScale);
+        switch (sign)
+        {
+            case "+":
+                return Of(leftAligned + rightAligned, commonScale);
+            case "-":
+                return Of(leftAligned - rightAligned, commonScale);
+            case "*":
+                return Of(leftUnscaled * rightUnscaled, leftScale + rightScale);
+            case "/":
+                // The divisor must not be negative, so its sign moves to the dividend.
+                var dividend = leftAligned * Power(quotientScale) * rightAligned.Sign;
+                return Of(Divide(dividend, BigInteger.Abs(rightAligned), Rounding.HalfAway), quotientScale);
+            default:
+                return Of(leftAligned % rightAligned, commonScale);
+        }
+    }
+
+    /// <summary>Whether a <see cref="decimal"/> has space for the result. Otherwise its operators round silently.</summary>
+    private static bool IsExact(string sign, decimal left, decimal right, DecimalType type)
+    {
+        if (type.Precision <= NarrowDigits)
+        {
+            return true;
+        }
+
+        if (sign == "/" || type.Scale >= NarrowDigits)
+        {
+            return false;
+        }
+
+        // A product has as many integer digits as both operands together.
+        var availableDigits = NarrowDigits - 1 - type.Scale;
+        var digitsPerOperand = sign == "*" ? availableDigits / 2 : availableDigits;
+        var limit = NarrowPowers[digitsPerOperand];
+        return Math.Abs(left) < limit && Math.Abs(right) < limit;
+    }
 
     public static (BigInteger Unscaled, int Scale) PartsOf(object value)
     {
@@ -211,30 +278,36 @@ internal static class Decimals
         var narrow = Convert.ToDecimal(value, null);
         Span<int> bits = stackalloc int[4];
         decimal.GetBits(narrow, bits);
-        var size = ((Int128)(uint)bits[2] << 64) | ((Int128)(uint)bits[1] << 32) | (uint)bits[0];
-        return (bits[3] < 0 ? -size : size, narrow.Scale);
+        var magnitude = ((Int128)(uint)bits[2] << 64) | ((Int128)(uint)bits[1] << 32) | (uint)bits[0];
+        var isNegative = bits[3] < 0;
+        return (isNegative ? -magnitude : magnitude, narrow.Scale);
     }
 
     private static BigInteger Unscaled(object value, int scale, Rounding rounding)
     {
-        var (unscaled, own) = PartsOf(value);
-        return scale >= own ? unscaled * Power(scale - own) : Divide(unscaled, Power(own - scale), rounding);
+        var (unscaled, valueScale) = PartsOf(value);
+        if (scale >= valueScale)
+        {
+            return unscaled * Power(scale - valueScale);
+        }
+
+        return Divide(unscaled, Power(valueScale - scale), rounding);
     }
 
     /// <param name="divisor">Not negative.</param>
     public static BigInteger Divide(BigInteger number, BigInteger divisor, Rounding rounding)
     {
-        var (quotient, rest) = BigInteger.DivRem(number, divisor);
-        var half = (BigInteger.Abs(rest) * 2).CompareTo(divisor);
-        var goesOutward = rounding switch
+        var (quotient, remainder) = BigInteger.DivRem(number, divisor);
+        var comparedToHalf = (BigInteger.Abs(remainder) * 2).CompareTo(divisor);
+        var roundsAwayFromZero = rounding switch
         {
-            Rounding.Floor => rest.Sign < 0,
-            Rounding.Ceiling => rest.Sign > 0,
-            Rounding.HalfUp => half > 0 || (half == 0 && rest.Sign > 0),
-            Rounding.HalfAway => half >= 0,
+            Rounding.Floor => remainder.Sign < 0,
+            Rounding.Ceiling => remainder.Sign > 0,
+            Rounding.HalfUp => comparedToHalf > 0 || (comparedToHalf == 0 && remainder.Sign > 0),
+            Rounding.HalfAway => comparedToHalf >= 0,
             _ => false,
         };
-        return goesOutward ? quotient + rest.Sign : quotient;
+        return roundsAwayFromZero ? quotient + remainder.Sign : quotient;
     }
 
     public static BigInteger Power(int digits) => digits < Powers.Length ? Powers[Math.Max(digits, 0)] : BigInteger.Pow(10, digits);

@@ -23,8 +23,8 @@ internal static class Nesting
         _ => 0,
     };
 
-    /// <param name="name">Of the column or type.</param>
-    /// <exception cref="SqlException">It is too deep.</exception>
+    /// <param name="name">The name of the column or type.</param>
+    /// <exception cref="SqlException">The type is nested too deeply.</exception>
     public static SqlType Checked(string name, SqlType type)
     {
         if (Of(type) > MaxDepth)
@@ -43,8 +43,8 @@ internal static class Nesting
     /// <exception cref="SqlException">The type is too deep or too large.</exception>
     public static SqlType Computed(SqlType type)
     {
-        var parts = 0;
-        if (!Fits(type, MaxComputedDepth))
+        var partCount = 0;
+        if (!IsWithinLimits(type, MaxComputedDepth))
         {
             throw SqlError.Of(
                 SqlError.StatementTooComplex, $"a computed value may have {MaxComputedDepth} levels of arrays and rows, and {MaxComputedParts} fields");
@@ -52,12 +52,21 @@ internal static class Nesting
 
         return type;
 
-        bool Fits(SqlType part, int capacity) => capacity >= 0 && ++parts <= MaxComputedParts && part switch
+        bool IsWithinLimits(SqlType part, int remainingDepth)
         {
-            ArrayType array => Fits(array.Item, capacity - 1),
-            MapType map => Fits(map.Key, capacity - 1) && Fits(map.Value, capacity - 1),
-            StructType row => row.Fields.All(field => Fits(field.Type, capacity - 1)),
-            _ => true,
-        };
+            partCount++;
+            if (remainingDepth < 0 || partCount > MaxComputedParts)
+            {
+                return false;
+            }
+
+            return part switch
+            {
+                ArrayType array => IsWithinLimits(array.Item, remainingDepth - 1),
+                MapType map => IsWithinLimits(map.Key, remainingDepth - 1) && IsWithinLimits(map.Value, remainingDepth - 1),
+                StructType row => row.Fields.All(field => IsWithinLimits(field.Type, remainingDepth - 1)),
+                _ => true,
+            };
+        }
     }
 }

@@ -9,6 +9,7 @@ internal static partial class TimeTexts
     /// <summary>The calendar repeats after 400 years, so a year that .NET lacks is moved by whole eras.</summary>
     private const int EraYears = 400;
     private const int EraDays = 146_097;
+    private const int EraBaseYear = 2000;
 
     private static readonly string[] Dates = ["yyyy-MM-dd", "yyyy-MM", "yyyy"];
     private static readonly string[] Times = ["HH:mm:ss.FFFFFFF", "HH:mm:ss", "HH:mm", "H:mm:ss", "H:mm", "HH"];
@@ -16,23 +17,33 @@ internal static partial class TimeTexts
     /// <summary>As in ISO 8601, a year before 0 or after 9999 has a sign.</summary>
     public static string OfDate(long days)
     {
-        var (eras, rest) = Math.DivRem(days, EraDays);
-        var date = Values.DateOf((int)rest);
+        var (eras, dayOfEra) = Math.DivRem(days, EraDays);
+        var date = Values.DateOf((int)dayOfEra);
         var year = date.Year + (eras * EraYears);
-        return string.Create(CultureInfo.InvariantCulture, $"{(year > 9999 ? "+" : "")}{year:0000}-{date:MM-dd}");
+        var sign = year > 9999 ? "+" : "";
+        return string.Create(CultureInfo.InvariantCulture, $"{sign}{year:0000}-{date:MM-dd}");
     }
 
     /// <summary>Seconds are left out where they are 0, and milliseconds always. The end of the day is 24:00.</summary>
     public static string OfTime(int ms)
     {
-        var seconds = Math.Abs(ms / 1000);
-        var text = string.Create(CultureInfo.InvariantCulture, $"{(ms < 0 ? "-" : "")}{seconds / 3600:00}:{seconds / 60 % 60:00}:{seconds % 60:00}");
-        return seconds % 60 == 0 ? text[..^3] : text;
+        var sign = ms < 0 ? "-" : "";
+        var (totalMinutes, seconds) = Math.DivRem(Math.Abs(ms / 1000), 60);
+        var (hours, minutes) = Math.DivRem(totalMinutes, 60);
+        if (seconds == 0)
+        {
+            return string.Create(CultureInfo.InvariantCulture, $"{sign}{hours:00}:{minutes:00}");
+        }
+
+        return string.Create(CultureInfo.InvariantCulture, $"{sign}{hours:00}:{minutes:00}:{seconds:00}");
     }
 
-    public static string OfTimestamp(long ms) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{OfDate((ms / Values.MsPerDay) - (ms % Values.MsPerDay < 0 ? 1 : 0))}T{Values.TimeOf(Values.TimeOfDay(ms)):HH:mm:ss.fff}");
+    public static string OfTimestamp(long ms)
+    {
+        var date = OfDate(Values.FloorToDays(ms));
+        var time = Values.TimeOf(Values.TimeOfDay(ms));
+        return string.Create(CultureInfo.InvariantCulture, $"{date}T{time:HH:mm:ss.fff}");
+    }
 
     /// <returns>Days since 1970.</returns>
     /// <exception cref="FormatException">The string is not a valid date.</exception>
@@ -62,25 +73,23 @@ internal static partial class TimeTexts
     /// <exception cref="FormatException">The string is not a valid timestamp.</exception>
     public static long ParseTimestamp(string text)
     {
-        var (dateText, rest) = text.IndexOf('T', StringComparison.Ordinal) is > 0 and var at ? (text[..at], text[(at + 1)..]) : (text, "");
-        var offset = TimeSpan.Zero;
-        if (rest.EndsWith('Z'))
+        var dateText = text;
+        var zonedTimeText = "";
+        var separator = text.IndexOf('T', StringComparison.Ordinal);
+        if (separator > 0)
         {
-            rest = rest[..^1];
-        }
-        else if (rest.LastIndexOfAny(['+', '-']) is >= 0 and var sign)
-        {
-            var zone = rest[(sign + 1)..].Replace(":", "", StringComparison.Ordinal).PadRight(4, '0');
-            offset = new TimeSpan(int.Parse(zone[..2], CultureInfo.InvariantCulture), int.Parse(zone[2..], CultureInfo.InvariantCulture), 0)
-                * (rest[sign] == '-' ? -1 : 1);
-            rest = rest[..sign];
+            dateText = text[..separator];
+            zonedTimeText = text[(separator + 1)..];
         }
 
+        var (timeText, offset) = SplitUtcOffset(zonedTimeText);
         var eras = 0;
-        if (FarYear().Match(dateText) is { Success: true } far)
+        if (FarYear().Match(dateText) is { Success: true } farYear)
         {
-            (eras, var year) = Math.DivRem(int.Parse(far.ValueSpan, CultureInfo.InvariantCulture) - 2000, EraYears);
-            dateText = string.Create(CultureInfo.InvariantCulture, $"{2000 + year}{dateText[far.Length..]}");
+            var year = int.Parse(farYear.ValueSpan, CultureInfo.InvariantCulture);
+            eras = (year - EraBaseYear) / EraYears;
+            var equivalentYear = year - (eras * EraYears);
+            dateText = string.Create(CultureInfo.InvariantCulture, $"{equivalentYear}{dateText[farYear.Length..]}");
         }
 
         if (!DateOnly.TryParseExact(dateText, Dates, CultureInfo.InvariantCulture, DateTimeStyles.None, out var date))
@@ -89,8 +98,35 @@ internal static partial class TimeTexts
         }
 
         var days = ((Int128)eras * EraDays) + date.DayNumber - DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber;
-        var ms = (days * Values.MsPerDay) - (long)offset.TotalMilliseconds + (rest.Length > 0 ? ParseTime(rest) : 0);
-        return ms >= long.MinValue && ms <= long.MaxValue ? (long)ms : throw new FormatException($"'{text}' is beyond the range of a TIMESTAMP.");
+        var timeOfDayMs = timeText.Length > 0 ? ParseTime(timeText) : 0;
+        var ms = (days * Values.MsPerDay) - (long)offset.TotalMilliseconds + timeOfDayMs;
+        if (ms < long.MinValue || ms > long.MaxValue)
+        {
+            throw new FormatException($"'{text}' is beyond the range of a TIMESTAMP.");
+        }
+
+        return (long)ms;
+    }
+
+    /// <summary>Removes a suffix such as Z, +02, +0200 or -02:30 from a time of day.</summary>
+    private static (string Time, TimeSpan Offset) SplitUtcOffset(string text)
+    {
+        if (text.EndsWith('Z'))
+        {
+            return (text[..^1], TimeSpan.Zero);
+        }
+
+        var signIndex = text.LastIndexOfAny(['+', '-']);
+        if (signIndex < 0)
+        {
+            return (text, TimeSpan.Zero);
+        }
+
+        var digits = text[(signIndex + 1)..].Replace(":", "", StringComparison.Ordinal).PadRight(4, '0');
+        var hours = int.Parse(digits[..2], CultureInfo.InvariantCulture);
+        var minutes = int.Parse(digits[2..], CultureInfo.InvariantCulture);
+        var sign = text[signIndex] == '-' ? -1 : 1;
+        return (text[..signIndex], new TimeSpan(hours, minutes, 0) * sign);
     }
 
     [GeneratedRegex("^([+-][0-9]{4,9}|0000)(?=-)")]

@@ -17,17 +17,12 @@ internal static class Values
         _ when type == SqlType.Time => TimeTexts.OfTime((int)value),
         _ when type == SqlType.Timestamp => TimeTexts.OfTimestamp((long)value),
         _ when type == SqlType.Bytes => Convert.ToBase64String((byte[])value),
+        DecimalType decimalType when value is WideDecimal => Decimals.TextOf(value, decimalType.Scale),
         // A decimal is not padded beyond the zeros that it has space for: this text may be a key that earlier versions have stored.
-        DecimalType digits => Decimals.TextOf(value, value is WideDecimal ? digits.Scale : 0),
-        ArrayType array => $"[{string.Join(", ", ((IList)value).Cast<object?>().Select(item => TextWithNull(item, array.Item)))}]",
-        MapType map => $"{{{string.Join(
-            ", ",
-            ((IDictionary<object, object?>)value).Select(entry => $"{TextOf(entry.Key, map.Key)}={TextWithNull(entry.Value, map.Value)}"))}}}",
-        StructType fields => $"Struct{{{string.Join(
-            ",",
-            fields.Fields.Select((field, index) => (field, Value: ((object?[])value)[index]))
-                .Where(entry => entry.Value is not null)
-                .Select(entry => $"{entry.field.Name}={TextOf(entry.Value!, entry.field.Type)}"))}}}",
+        DecimalType => Decimals.TextOf(value, 0),
+        ArrayType array => $"[{string.Join(", ", FormatItems((IList)value, array))}]",
+        MapType map => $"{{{string.Join(", ", FormatEntries((IDictionary<object, object?>)value, map))}}}",
+        StructType structType => $"Struct{{{string.Join(",", FormatFields((object?[])value, structType))}}}",
         _ => Convert.ToString(value, CultureInfo.InvariantCulture)!,
     };
 
@@ -40,25 +35,23 @@ internal static class Values
         }
 
         var magnitude = Math.Abs(value);
-        var exact = value.ToString("R", CultureInfo.InvariantCulture);
+        var roundTrip = value.ToString("R", CultureInfo.InvariantCulture);
         if (magnitude is 0 or (>= 1e-3 and < 1e7))
         {
-            return exact.Contains('.', StringComparison.Ordinal) ? exact : exact + ".0";
+            return roundTrip.Contains('.', StringComparison.Ordinal) ? roundTrip : roundTrip + ".0";
         }
 
-        var (number, power) = exact.TrimStart('-').Split('E') is [var before, var after]
-            ? (before, int.Parse(after, CultureInfo.InvariantCulture))
-            : (exact.TrimStart('-'), 0);
-        var whole = number.IndexOf('.', StringComparison.Ordinal) is >= 0 and var point ? point : number.Length;
-        var digits = number.Replace(".", "", StringComparison.Ordinal);
-        var exponent = power + whole - 1 - (digits.Length - digits.TrimStart('0').Length);
-        digits = digits.Trim('0');
-        // Java prints at least two digits and picks the closest pair, which matters for the smallest numbers.
-        var twoDigits = magnitude.ToString("E1", CultureInfo.InvariantCulture);
-        digits = digits.Length > 1 ? digits
-            : double.Parse(twoDigits, CultureInfo.InvariantCulture).Equals(magnitude) && twoDigits[2] != '0' ? $"{twoDigits[0]}{twoDigits[2]}"
-            : digits + "0";
-        return $"{(value < 0 ? "-" : "")}{digits[0]}.{digits[1..]}E{exponent}";
+        var (digits, exponent) = ToScientificNotation(roundTrip.TrimStart('-'));
+        if (digits.Length <= 1)
+        {
+            // Java prints at least two digits and picks the closest pair, which matters for the smallest numbers.
+            var twoDigits = magnitude.ToString("E1", CultureInfo.InvariantCulture);
+            var isCloser = double.Parse(twoDigits, CultureInfo.InvariantCulture).Equals(magnitude) && twoDigits[2] != '0';
+            digits = isCloser ? $"{twoDigits[0]}{twoDigits[2]}" : digits + "0";
+        }
+
+        var sign = value < 0 ? "-" : "";
+        return $"{sign}{digits[0]}.{digits[1..]}E{exponent}";
     }
 
     /// <summary>Decodes base64, with or without padding.</summary>
@@ -70,7 +63,13 @@ internal static class Values
     public static DateTime TimeOf(long ms) => DateTime.UnixEpoch.AddMilliseconds(ms);
 
     /// <exception cref="OverflowException">The day is more than five million years away.</exception>
-    public static int DaysOf(long ms) => checked((int)((ms / MsPerDay) - (ms % MsPerDay < 0 ? 1 : 0)));
+    public static int DaysOf(long ms) => checked((int)FloorToDays(ms));
+
+    public static long FloorToDays(long ms)
+    {
+        var (days, remainderMs) = Math.DivRem(ms, MsPerDay);
+        return remainderMs < 0 ? days - 1 : days;
+    }
 
     public static int TimeOfDay(long ms) => (int)(((ms % MsPerDay) + MsPerDay) % MsPerDay);
 
@@ -119,7 +118,13 @@ internal static class Values
     {
         for (var i = 0; i < Math.Min(left.Count, right.Count); i++)
         {
-            var order = left[i] is { } first && right[i] is { } second ? Compare(first, second) : (left[i] is null).CompareTo(right[i] is null);
+            var order = (left[i], right[i]) switch
+            {
+                (null, null) => 0,
+                (null, _) => 1,
+                (_, null) => -1,
+                var (first, second) => Compare(first, second),
+            };
             if (order != 0)
             {
                 return order;
@@ -127,6 +132,36 @@ internal static class Values
         }
 
         return left.Count.CompareTo(right.Count);
+    }
+
+    /// <returns>The significant digits of an unsigned number, and the power of ten of the first one.</returns>
+    private static (string Digits, int Exponent) ToScientificNotation(string number)
+    {
+        var parts = number.Split('E');
+        var mantissa = parts[0];
+        var power = parts.Length == 2 ? int.Parse(parts[1], CultureInfo.InvariantCulture) : 0;
+        var point = mantissa.IndexOf('.', StringComparison.Ordinal);
+        var integerDigits = point >= 0 ? point : mantissa.Length;
+        var digits = mantissa.Replace(".", "", StringComparison.Ordinal);
+        var leadingZeros = digits.Length - digits.TrimStart('0').Length;
+        return (digits.Trim('0'), power + integerDigits - 1 - leadingZeros);
+    }
+
+    private static IEnumerable<string> FormatItems(IList items, ArrayType type) =>
+        items.Cast<object?>().Select(item => TextWithNull(item, type.Item));
+
+    private static IEnumerable<string> FormatEntries(IDictionary<object, object?> map, MapType type) =>
+        map.Select(entry => $"{TextOf(entry.Key, type.Key)}={TextWithNull(entry.Value, type.Value)}");
+
+    private static IEnumerable<string> FormatFields(object?[] values, StructType type)
+    {
+        for (var i = 0; i < type.Fields.Count; i++)
+        {
+            if (values[i] is { } value)
+            {
+                yield return $"{type.Fields[i].Name}={TextOf(value, type.Fields[i].Type)}";
+            }
+        }
     }
 
     private static string TextWithNull(object? value, SqlType type) => value is null ? "null" : TextOf(value, type);

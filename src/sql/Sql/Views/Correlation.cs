@@ -6,12 +6,13 @@ namespace Milena.Sql.Views;
 
 /// <summary>Turns a subquery that depends on the outer row into one side of a join.</summary>
 /// <remarks>
-/// The conditions of its WHERE that name outer columns become the join's. The inner values that they need are carried through the subquery's
-/// grouping, windows and LIMIT as further keys, and become hidden columns behind its results.
+/// The conditions in the subquery's WHERE that name outer columns become join conditions. The inner values that they
+/// need are carried through its grouping, windows and LIMIT as additional keys, and become hidden columns after its
+/// results.
 /// </remarks>
 internal sealed class Correlation(Scope outer, ViewContext context)
 {
-    private readonly List<(ScopeColumn Outer, ScopeColumn Name)> _parameters = [];
+    private readonly List<(ScopeColumn Outer, ScopeColumn Placeholder)> _parameters = [];
 
     public Scope Outer => outer;
 
@@ -21,54 +22,91 @@ internal sealed class Correlation(Scope outer, ViewContext context)
     /// <summary>Inner values, and the hidden columns that they become.</summary>
     public List<(Expression Value, ScopeColumn Column)> Carried { get; } = [];
 
-    /// <summary>Over those hidden columns, and placeholders of <see cref="Arguments"/>.</summary>
+    /// <summary>The join conditions, over the hidden columns and the placeholders of <see cref="Arguments"/>.</summary>
     private List<Expression> Conditions { get; } = [];
 
-    /// <summary>Whether each outer row meets one value of <see cref="Carried"/>, so that the subquery may group by them.</summary>
+    /// <summary>Whether each outer row matches one value of <see cref="Carried"/>, so that the subquery may group by them.</summary>
     public bool IsByEquality { get; private set; } = true;
 
-    /// <summary>The results for an outer row that no inner row matches, as of COUNT(*); null if the subquery then has no row.</summary>
+    /// <summary>The results for an outer row that no inner row matches, such as 0 for COUNT(*); null if the subquery then has no row.</summary>
     public object?[]? Default { get; set; }
 
     /// <summary>Takes a condition over if it names an outer column.</summary>
     public bool TryTake(Expression condition, Scope inner)
     {
-        bool IsOuter(ColumnReference column) => !inner.Has(column) && outer.Has(column);
-        if (!Names.ColumnsOf(condition).Exists(IsOuter))
+        if (!Names.ColumnsOf(condition).Exists(column => IsOuterColumn(column, inner)))
         {
             return false;
         }
 
-        Expression OnHidden(Expression value) => value.ReplaceColumns(part =>
-            part is not ColumnReference column ? null : IsOuter(column) ? ParameterOf(outer.TryFind(column)!) : Carry(column, inner));
-        bool IsOf(Expression value, bool isOuter) =>
-            Names.ColumnsOf(value) is { Count: > 0 } all && all.TrueForAll(column => IsOuter(column) == isOuter);
-        var compiler = context.Functions.CreateCompiler(inner);
-        (Expression, Expression)[] sides = condition is Binary { Operator: "=" } equal ? [(equal.Left, equal.Right), (equal.Right, equal.Left)] : [];
-        foreach (var (own, other) in sides)
+        if (condition is Binary { Operator: "=" } equality)
         {
-            // The inner value is grouped as the comparison sees it: a cast may make different values equal.
-            if (IsOf(own, isOuter: false) && IsOf(other, isOuter: true)
-                && compiler.Compile(own) is var value
-                && context.Functions.Dialect.AsHashKeys(value, context.Functions.CreateCompiler(outer).Compile(other)) is var (key, _))
+            if (TryAddJoinKey(equality.Left, equality.Right, inner) || TryAddJoinKey(equality.Right, equality.Left, inner))
             {
-                Conditions.Add(new Binary("=", OnHidden(other), Carry(key.Type == value.Type ? own : new Cast(own, key.Type!), inner)));
                 return true;
             }
         }
 
-        // A condition on the outer row alone only decides whether that row meets its value.
-        IsByEquality &= IsOf(condition, isOuter: true);
-        Conditions.Add(OnHidden(condition));
+        // A condition on the outer row alone only decides whether that row matches, so grouping stays possible.
+        IsByEquality &= UsesOneSide(condition, inner, isOuter: true);
+        Conditions.Add(RewriteForJoin(condition, inner));
         return true;
     }
 
     /// <summary>The conditions of the join.</summary>
     /// <param name="arguments">What the outer rows have for <see cref="Arguments"/>.</param>
-    public List<Expression> On(IReadOnlyList<Expression> arguments) => Conditions.ConvertAll(condition => condition.ReplaceColumns(part =>
-        part is ColumnReference column && _parameters.FindIndex(parameter => parameter.Name.IsNamedBy(column)) is >= 0 and var index
-            ? arguments[index]
-            : null));
+    public List<Expression> On(IReadOnlyList<Expression> arguments)
+    {
+        return Conditions.ConvertAll(condition => condition.ReplaceColumns(ReplacePlaceholder));
+
+        Expression? ReplacePlaceholder(Expression part)
+        {
+            if (part is not ColumnReference column)
+            {
+                return null;
+            }
+
+            var index = _parameters.FindIndex(parameter => parameter.Placeholder.IsNamedBy(column));
+            return index >= 0 ? arguments[index] : null;
+        }
+    }
+
+    private bool IsOuterColumn(ColumnReference column, Scope inner) => !inner.Has(column) && outer.Has(column);
+
+    private bool UsesOneSide(Expression value, Scope inner, bool isOuter)
+    {
+        var columns = Names.ColumnsOf(value);
+        return columns.Count > 0 && columns.TrueForAll(column => IsOuterColumn(column, inner) == isOuter);
+    }
+
+    private bool TryAddJoinKey(Expression innerValue, Expression outerValue, Scope inner)
+    {
+        if (!UsesOneSide(innerValue, inner, isOuter: false) || !UsesOneSide(outerValue, inner, isOuter: true))
+        {
+            return false;
+        }
+
+        var compiledInner = context.Functions.CreateCompiler(inner).Compile(innerValue);
+        var compiledOuter = context.Functions.CreateCompiler(outer).Compile(outerValue);
+        if (context.Functions.Dialect.AsHashKeys(compiledInner, compiledOuter) is not { } hashKeys)
+        {
+            return false;
+        }
+
+        // The inner value is grouped as the comparison sees it: a cast may make different values equal.
+        var (innerKey, _) = hashKeys;
+        var groupedValue = innerKey.Type == compiledInner.Type ? innerValue : new Cast(innerValue, innerKey.Type!);
+        Conditions.Add(new Binary("=", RewriteForJoin(outerValue, inner), Carry(groupedValue, inner)));
+        return true;
+    }
+
+    /// <summary>Replaces outer columns with placeholders, and inner columns with hidden columns.</summary>
+    private Expression RewriteForJoin(Expression value, Scope inner) => value.ReplaceColumns(part => part switch
+    {
+        ColumnReference column when IsOuterColumn(column, inner) => ParameterOf(outer.TryFind(column)!),
+        ColumnReference column => Carry(column, inner),
+        _ => null,
+    });
 
     private ColumnReference ParameterOf(ScopeColumn column)
     {
@@ -77,7 +115,7 @@ internal sealed class Correlation(Scope outer, ViewContext context)
             _parameters.Add((column, context.NewColumn(column.Type)));
         }
 
-        return RowSteps.NameOf(_parameters.Find(parameter => parameter.Outer == column).Name);
+        return RowSteps.NameOf(_parameters.Find(parameter => parameter.Outer == column).Placeholder);
     }
 
     private ColumnReference Carry(Expression value, Scope inner)

@@ -4,11 +4,11 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Views;
 
-/// <summary>A part of FROM. Conditions are handed down to the smallest part that has their columns.</summary>
+/// <summary>A part of FROM. Conditions are pushed down to the smallest part that has their columns.</summary>
 /// <param name="Plan">Gives the rows that satisfy the conditions. Called once.</param>
 internal sealed record FromPart(Scope Scope, IReadOnlyList<ScopeColumn> Selectable, Func<List<Expression>, ViewNode> Plan)
 {
-    /// <summary>Set if it can be joined to the parts before it in a way of its own.</summary>
+    /// <summary>Set if the part has its own join implementation, because it is lateral or constant.</summary>
     public Lateral? Lateral { get; init; }
 
     /// <summary>Whether <see cref="Plan"/> works too, although there is a <see cref="Lateral"/>.</summary>
@@ -25,17 +25,17 @@ internal sealed record FromPart(Scope Scope, IReadOnlyList<ScopeColumn> Selectab
 
 /// <summary>Joins a part of FROM that depends on the rows before it, or that is small and constant.</summary>
 /// <param name="Arguments">The columns of those rows that it needs.</param>
-/// <param name="Join">Gets those rows, the join's conditions, and whether a row without a partner is kept.</param>
+/// <param name="Join">Takes those rows, the join conditions, and whether unmatched rows are kept.</param>
 internal sealed record Lateral(IReadOnlyList<Expression> Arguments, Func<ViewNode, List<Expression>, bool, ViewNode> Join)
 {
     /// <summary>For a subquery that reads sources.</summary>
     public static Lateral Of(ViewNode rows, Correlation correlation, ViewContext context) => new(correlation.Arguments, (left, on, keepsLeft) =>
     {
-        var own = correlation.On(correlation.Arguments);
+        var correlationConditions = correlation.On(correlation.Arguments);
         var selectable = (IReadOnlyList<ScopeColumn>)[.. left.Selectable, .. rows.Selectable];
-        if (correlation.Default is not { } results)
+        if (correlation.Default is not { } defaults)
         {
-            return new JoinStep(left, rows, [.. own, .. on], keepsLeft, keepsRight: false, context).Pairs(selectable);
+            return new JoinStep(left, rows, [.. correlationConditions, .. on], keepsLeft, keepsRight: false, context).Pairs(selectable);
         }
 
         if (keepsLeft && on.Count > 0)
@@ -43,30 +43,34 @@ internal sealed record Lateral(IReadOnlyList<Expression> Arguments, Func<ViewNod
             throw ViewContext.Unsupported("a LEFT JOIN LATERAL that has a condition and aggregates without GROUP BY", "Write ON true.");
         }
 
-        return new JoinStep(left, rows, own, keepsLeft: true, keepsRight: false, context)
-            .Pairs(selectable, [.. results, .. new object?[rows.Width - results.Length]])
-            .Where(on, context);
+        var join = new JoinStep(left, rows, correlationConditions, keepsLeft: true, keepsRight: false, context);
+        object?[] defaultRow = [.. defaults, .. new object?[rows.Width - defaults.Length]];
+        return join.Pairs(selectable, defaultRow).Where(on, context);
     });
 
     /// <summary>For rows that are computed from some values, and need no state.</summary>
     public static Lateral Of(Scope scope, IReadOnlyList<Expression> arguments, Func<object?[], List<object?[]>> read, ViewContext context) =>
         new(arguments, (left, on, keepsLeft) =>
         {
-            var joins = on.FindAll(condition => !JoinedSubquery.IsIn(condition, context));
-            var late = on.FindAll(c => JoinedSubquery.IsIn(c, context));
+            var joinConditions = on.FindAll(condition => !JoinedSubquery.IsIn(condition, context));
+            var subqueryConditions = on.FindAll(condition => JoinedSubquery.IsIn(condition, context));
             var values = arguments.Select(argument => context.Compile(argument, left)).ToArray();
-            var both = new Scope([.. left.Scope.Columns, .. scope.Columns]);
-            var conditions = joins.ConvertAll(context.Functions.CreateCompiler(both).Condition);
-            var partners = new Compiled(null, row => read(Array.ConvertAll(values, value => RowValue.Evaluate(value.Compiled, row))));
-            IEnumerable<object?[]> Expand(object?[] row)
+            var joinedScope = new Scope([.. left.Scope.Columns, .. scope.Columns]);
+            var conditions = joinConditions.ConvertAll(context.Functions.CreateCompiler(joinedScope).Condition);
+            var computeRightRows = new Compiled(null, row => read(Array.ConvertAll(values, value => RowValue.Evaluate(value.Compiled, row))));
+            IEnumerable<object?[]> FindMatches(object?[] row)
             {
-                var matching = ((List<object?[]>?)RowValue.Evaluate(partners, row) ?? [])
-                    .Where(other => conditions.TrueForAll(condition => RowSteps.Holds(condition, [.. row, .. other])));
+                var rightRows = (List<object?[]>?)RowValue.Evaluate(computeRightRows, row) ?? [];
+                var matching = rightRows.Where(
+                    rightRow => conditions.TrueForAll(condition => RowSteps.Holds(condition, [.. row, .. rightRow])));
                 return keepsLeft ? matching.DefaultIfEmpty(new object?[scope.Columns.Count]) : matching;
             }
 
-            var uses = values.SelectMany(value => value.Uses).Concat(joins.SelectMany(Names.ColumnsOf).Where(left.Scope.Has).Select(left.Scope.Find));
-            var rows = left.Expand("Join computed rows", [.. scope.Columns.Select(column => (column, default(ColumnFact)))], uses, Expand);
-            return rows.Where(late, context);
+            var usedByArguments = values.SelectMany(value => value.Uses);
+            var usedByConditions = joinConditions.SelectMany(Names.ColumnsOf).Where(left.Scope.Has).Select(left.Scope.Find);
+            var addedColumns = scope.Columns.Select(column => (column, default(ColumnFact)));
+            var rows = left.Expand(
+                "Join computed rows", [.. addedColumns], usedByArguments.Concat(usedByConditions), FindMatches);
+            return rows.Where(subqueryConditions, context);
         });
 }

@@ -6,15 +6,17 @@ using Milena.Sql.PullQueries;
 namespace Milena.Sql.Views;
 
 /// <summary>Plans FROM and WHERE of one SELECT, and resolves the subqueries in its expressions.</summary>
-internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, NamedView> named, ViewContext context)
+internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, NamedView> namedQueries, ViewContext context)
 {
     private static readonly PlannerScope NoNames = new(ImmutableDictionary<string, SharedRows>.Empty, null);
 
     /// <param name="correlation">Takes the conditions that name outer columns; null outside of a subquery.</param>
     public ViewNode Plan(Query query, Correlation? correlation)
     {
-        // The ON of an inner join is as good as WHERE, unless a join adds rows in which its columns are null.
-        var from = Join(query.From, query.Joins, query.Joins.Any(join => join.Kind is "RIGHT" or "OUTER") ? null : correlation);
+        // The ON of an inner join is equivalent to WHERE, unless a join adds rows in which its columns are null.
+        var padsLeftSide = query.Joins.Any(join => join.Kind is "RIGHT" or "OUTER");
+        var joinCorrelation = padsLeftSide ? null : correlation;
+        var from = Join(query.From, query.Joins, joinCorrelation);
         return Filter(from, Conditions(Names.PartsOf(query.Where), from.Scope, correlation));
     }
 
@@ -25,12 +27,18 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         {
             var correlation = new Correlation(scope, context);
             var rows = PlanWithin(query.Query, correlation);
-            return JoinedSubquery.Placeholder(query, query.Value is null ? null : Resolve(query.Value, scope), rows, correlation, context);
+            var operand = query.Value is null ? null : Resolve(query.Value, scope);
+            return JoinedSubquery.Placeholder(query, operand, rows, correlation, context);
         }
 
-        var resolved = part is SubQuery || (part is ColumnReference column && !scope.Has(column))
-            ? new FromPlanner(context.PullQueries, NoNames, context.Functions, context.Run).Resolve(part, scope, "SELECT")
-            : null;
+        var isUnknownColumn = part is ColumnReference column && !scope.Has(column);
+        if (part is not SubQuery && !isUnknownColumn)
+        {
+            return null;
+        }
+
+        var pullPlanner = new FromPlanner(context.PullQueries, NoNames, context.Functions, context.Run);
+        var resolved = pullPlanner.Resolve(part, scope, "SELECT");
         if (resolved is ColumnReference unknown && context.Functions.Dialect.Rules.HasStandardGroups
             && context.OuterScopes.Any(outer => outer.Has(unknown)))
         {
@@ -47,11 +55,11 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
     {
         if (correlation is null)
         {
-            return planner.Plan(query, named, null);
+            return planner.Plan(query, namedQueries, null);
         }
 
         context.OuterScopes.Push(correlation.Outer);
-        var rows = planner.Plan(query, named, correlation);
+        var rows = planner.Plan(query, namedQueries, correlation);
         context.OuterScopes.Pop();
         return rows;
     }
@@ -59,10 +67,18 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
     /// <param name="correlation">Takes the conditions that name outer columns; null if they are refused.</param>
     private List<Expression> Conditions(IEnumerable<Expression> parts, Scope scope, Correlation? correlation)
     {
-        var conditions = parts.Where(part => part is not Literal { Value: true })
-            .Where(part => part.All.Any(inner => inner is SubQuery) || correlation?.TryTake(part, scope) != true)
-            .Select(part => scope.Qualified(Resolve(part, scope)))
-            .ToList();
+        var conditions = new List<Expression>();
+        foreach (var part in parts.Where(part => part is not Literal { Value: true }))
+        {
+            var hasSubquery = part.All.Any(inner => inner is SubQuery);
+            if (!hasSubquery && correlation is not null && correlation.TryTake(part, scope))
+            {
+                continue;
+            }
+
+            conditions.Add(scope.Qualified(Resolve(part, scope)));
+        }
+
         foreach (var column in conditions.SelectMany(Names.ColumnsOf))
         {
             // Throws for a column of an outer query. No part of FROM would apply its condition.
@@ -80,43 +96,57 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
     private FromPart Join(SourceReference first, IReadOnlyList<JoinClause> joins, Correlation? correlation)
     {
         // A comma binds less tightly than JOIN, so the items before the last comma are collected separately.
-        var before = new List<FromPart>();
+        var beforeComma = new List<FromPart>();
         var left = ItemOf(first, new Scope([]));
         foreach (var join in joins)
         {
-            var right = ItemOf(join.Source, Both([.. before, left]));
+            var right = ItemOf(join.Source, Both([.. beforeComma, left]));
             if (join.IsComma)
             {
-                before.Add(left);
+                beforeComma.Add(left);
                 left = right;
                 continue;
             }
 
             if (left.Lateral is not null || right.Lateral is not null)
             {
-                left = InnerJoins.Of([.. before, left], [], context);
-                before = [];
+                left = InnerJoins.Of([.. beforeComma, left], [], context);
+                beforeComma = [];
             }
 
-            var isInner = join.Kind is "INNER" or "CROSS";
-            var on = Conditions([.. Names.PartsOf(join.On), .. Within(join, left, right)], Both([left, right]), isInner ? correlation : null);
-            if (!isInner && on.Exists(condition => JoinedSubquery.IsIn(condition, context)))
-            {
-                throw ViewContext.Unsupported("a subquery in the ON of an outer join", "Compute it in a subquery in FROM.");
-            }
-
-            left = join.IsNatural || join.Using.Count > 0 ? OuterJoins.Using(left, right, join, context)
-                : isInner ? InnerJoins.Of([left, right], on, context)
-                : OuterJoins.Of(left, right, join.Kind, on, context);
+            left = PlanJoin(left, right, join, correlation);
         }
 
-        return InnerJoins.Of([.. before, left], [], context);
+        return InnerJoins.Of([.. beforeComma, left], [], context);
+    }
+
+    private FromPart PlanJoin(FromPart left, FromPart right, JoinClause join, Correlation? correlation)
+    {
+        var isInner = join.Kind is "INNER" or "CROSS";
+        List<Expression> parts = [.. Names.PartsOf(join.On), .. Within(join, left, right)];
+        var on = Conditions(parts, Both([left, right]), isInner ? correlation : null);
+        if (!isInner && on.Exists(condition => JoinedSubquery.IsIn(condition, context)))
+        {
+            throw ViewContext.Unsupported("a subquery in the ON of an outer join", "Compute it in a subquery in FROM.");
+        }
+
+        if (join.IsNatural || join.Using.Count > 0)
+        {
+            return OuterJoins.Using(left, right, join, context);
+        }
+
+        if (isInner)
+        {
+            return InnerJoins.Of([left, right], on, context);
+        }
+
+        return OuterJoins.Of(left, right, join.Kind, on, context);
     }
 
     /// <summary>ksqlDB's WITHIN as a condition.</summary>
     private static IEnumerable<Expression> Within(JoinClause join, FromPart left, FromPart right)
     {
-        static ColumnReference TimeOf(FromPart side)
+        static ColumnReference FindRowTime(FromPart side)
         {
             if (side.Scope.Columns.Where(column => column.Name == "ROWTIME").ToList() is not [var only])
             {
@@ -126,8 +156,14 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
             return RowSteps.NameOf(only);
         }
 
-        Binary Shifted(string sign, TimeSpan by) => new(sign, TimeOf(left), new Literal((long)by.TotalMilliseconds));
-        return join is { Before: { } earlier, After: { } later } ? [new Between(TimeOf(right), Shifted("-", earlier), Shifted("+", later))] : [];
+        if (join is not { Before: { } before, After: { } after })
+        {
+            return [];
+        }
+
+        var earliest = new Binary("-", FindRowTime(left), new Literal((long)before.TotalMilliseconds));
+        var latest = new Binary("+", FindRowTime(left), new Literal((long)after.TotalMilliseconds));
+        return [new Between(FindRowTime(right), earliest, latest)];
     }
 
     /// <param name="before">The columns of the sources before it.</param>
@@ -135,11 +171,15 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
     {
         if (reference.Joined is { } joined)
         {
+            if (reference.Alias is null)
+            {
+                return Join(joined.From, joined.Joins, null);
+            }
+
+            // A join in parentheses with an alias counts as a subquery.
             var select = QueryPlanner.Everything with { From = joined.From, Joins = joined.Joins };
-            var whole = new QueryExpression([], [new QueryBranch(SetOperator.UnionAll, select, null)], [], null, null);
-            return reference.Alias is null
-                ? Join(joined.From, joined.Joins, null)
-                : ItemOf(reference with { Joined = null, Query = whole }, new Scope([]));
+            var subquery = new QueryExpression([], [new QueryBranch(SetOperator.UnionAll, select, null)], [], null, null);
+            return ItemOf(reference with { Joined = null, Query = subquery }, new Scope([]));
         }
 
         var name = reference is { Query: null, Values: null, IsNone: false } ? reference.Known : reference.Alias;
@@ -162,12 +202,13 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
             throw ViewContext.Unsupported("a subquery in VALUES or in the arguments of a function in FROM", "Select from the subquery itself.");
         }
 
-        if (reference.Schema is null && named.TryGetValue(reference.Name, out var view))
+        if (reference.Schema is null && namedQueries.TryGetValue(reference.Name, out var view))
         {
             view.Uses++;
-            var facts = view.Node.Facts
-                .Select(fact => fact.Rank is { } rank ? fact with { Rank = rank with { Through = [.. rank.Through, view] } } : fact);
-            return FromPart.Of(Named(view.Node.Renamed(view.Node.Scope.Columns, view.Node.Selectable, [.. facts]), name, reference), context);
+            var node = view.Node;
+            var facts = node.Facts.Select(fact => TrackRankThrough(view, fact));
+            var withFacts = node.Renamed(node.Scope.Columns, node.Selectable, [.. facts]);
+            return FromPart.Of(Named(withFacts, name, reference), context);
         }
 
         if (context.Functions.Dialect.FindSystemTable(reference) is not null)
@@ -175,11 +216,25 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
             throw ViewContext.Unsupported($"the system table {reference.Name}", "Ask such a query once.");
         }
 
-        return FromPart.Of(Named(SourceStep.Of(context.Find(reference), name, context), name, reference), context);
+        var sourceNode = SourceStep.Of(context.Find(reference), name, context);
+        return FromPart.Of(Named(sourceNode, name, reference), context);
     }
 
-    private Relation Named(Relation rows, string name, SourceReference reference) =>
-        context.Functions.Dialect.Rules.HasStandardNames ? rows.As(name).Named(reference.ColumnAliases) : rows.As(name);
+    private static ColumnFact TrackRankThrough(NamedView view, ColumnFact fact)
+    {
+        if (fact.Rank is not { } rank)
+        {
+            return fact;
+        }
+
+        return fact with { Rank = rank with { Through = [.. rank.Through, view] } };
+    }
+
+    private Relation Named(Relation rows, string name, SourceReference reference)
+    {
+        var aliased = rows.As(name);
+        return context.Functions.Dialect.Rules.HasStandardNames ? aliased.Named(reference.ColumnAliases) : aliased;
+    }
 
     private ViewNode Named(ViewNode node, string name, SourceReference reference)
     {
@@ -189,17 +244,25 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
             [.. names.Scope.Columns.Select(column => names.Selectable.Contains(column) ? column : column with { Label = null })], names.Selectable);
     }
 
-    /// <summary>A part that reads no source, such as VALUES or UNNEST. It is evaluated as in a query that is asked once.</summary>
+    /// <summary>A part that reads no source, such as VALUES or UNNEST. It is evaluated as in a pull query.</summary>
     private FromPart Computed(SourceReference reference, string name, Scope before)
     {
         var outer = new OuterColumns(before, null);
-        var within = NoNames with { Outer = outer };
-        var select = QueryPlanner.Everything with { From = reference with { IsLateral = false } };
-        var rows = reference.IsNone
-            ? Relation.Of([], () => new object?[][] { [] }.ToAsyncEnumerable())
-            : Named(context.PullQueries.Plan(new QueryBranch(SetOperator.UnionAll, select, null), within), name, reference);
+        Relation rows;
+        if (reference.IsNone)
+        {
+            // A SELECT without FROM reads one row without columns.
+            rows = Relation.Of([], () => new object?[][] { [] }.ToAsyncEnumerable());
+        }
+        else
+        {
+            var select = QueryPlanner.Everything with { From = reference with { IsLateral = false } };
+            var branch = new QueryBranch(SetOperator.UnionAll, select, null);
+            rows = Named(context.PullQueries.Plan(branch, NoNames with { Outer = outer }), name, reference);
+        }
+
         var gate = new Lock();
-        List<object?[]> Read(object?[] arguments)
+        List<object?[]> ComputeRows(object?[] arguments)
         {
             lock (gate)
             {
@@ -209,7 +272,7 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
             }
         }
 
-        var constants = new Lazy<List<object?[]>>(() => Read([]));
+        var constants = new Lazy<List<object?[]>>(() => ComputeRows([]));
         var node = new ViewNode("Constant rows", rows.Scope.Columns)
         {
             Selectable = rows.Selectable,
@@ -218,7 +281,7 @@ internal sealed class FromStep(ViewPlanner planner, ImmutableDictionary<string, 
         return FromPart.Of(node, context) with
         {
             IsConstant = !outer.IsUsed,
-            Lateral = Lateral.Of(rows.Scope, outer.Arguments, outer.IsUsed ? Read : _ => constants.Value, context),
+            Lateral = Lateral.Of(rows.Scope, outer.Arguments, outer.IsUsed ? ComputeRows : _ => constants.Value, context),
         };
     }
 }

@@ -11,40 +11,42 @@ internal sealed class GroupStep
     private readonly RowAggregator _aggregator;
     private readonly RowValue[] _results;
 
-    /// <param name="asked">All expressions that are evaluated for a group.</param>
-    public GroupStep(ViewNode input, IReadOnlyList<Expression> groups, IReadOnlyList<Expression> asked, Query query, ViewContext context)
+    /// <param name="outputs">All expressions that are evaluated for a group.</param>
+    public GroupStep(ViewNode input, IReadOnlyList<Expression> groups, IReadOnlyList<Expression> outputs, Query query, ViewContext context)
     {
         _context = context;
-        // The step of pull queries names the result's columns, and rewrites expressions over them.
-        var names = new HashAggregation(ViewPlanner.Describe(input), groups, asked, query, context.Functions, context.Run);
-        Rewrite = names.Rewrite;
-        var calls = asked.SelectMany(expression => expression.All).Where(context.Functions.IsAggregate).DistinctBy(input.Scope.TextOf).ToList();
+        // The aggregation of pull queries names the result's columns, and rewrites expressions over them.
+        var pullAggregation = new HashAggregation(ViewPlanner.Describe(input), groups, outputs, query, context.Functions, context.Run);
+        Rewrite = pullAggregation.Rewrite;
+        var calls = outputs.SelectMany(expression => expression.All).Where(context.Functions.IsAggregate).DistinctBy(input.Scope.TextOf).ToList();
         List<string> labels = [.. groups.Concat(calls).Select(expression => PlanText.Of(expression, input))];
         var title = $"Aggregate {string.Join(", ", labels.Skip(groups.Count))}".TrimEnd() + PlanText.List("by", groups, input);
+
         var (rows, key) = JoinedSubquery.Join(input, calls, context).WithColumns(groups, context);
-        var hasTag = query.GroupingSets is not null || query.Window is not null;
-        (rows, key) = query.GroupingSets is { } sets ? InSets(rows, key, sets, [.. groups.Select(input.Scope.TextOf)])
-            : query.Window is { } window ? InWindows(rows, key, window)
-            : (rows, key);
-        List<long?> emptySets = query.GroupingSets is { } all ? [.. all.Index().Where(set => set.Item.Count == 0).Select(set => (long?)set.Index)]
-            : key.Length == 0 ? [null]
-            : [];
-        (rows, var marker) = WithEmptyGroups(rows, emptySets, key);
+        if (query.GroupingSets is { } sets)
+        {
+            (rows, key) = InSets(rows, key, sets, [.. groups.Select(input.Scope.TextOf)]);
+        }
+        else if (query.Window is { } window)
+        {
+            (rows, key) = InWindows(rows, key, window);
+        }
+
+        (rows, var marker) = WithEmptyGroups(rows, FindEmptySets(query, key), key);
+        // A projection of its own lets the aggregation store only the columns that it needs.
         rows = rows.WithColumns(Array.Empty<RowValue>(), context).Node;
+
         var running = calls.Select((call, index) => Plan((Call)call, rows, index)).ToArray();
         _aggregator = new RowAggregator(key, running, marker, context.Codec);
         rows.Need(marker < 0 ? key : [.. key, marker]);
-        var columns = names.Rows.Scope.Columns;
+        var columns = pullAggregation.Rows.Scope.Columns;
         var aggregated = Aggregate(title, rows, key, running, _aggregator, context, [.. columns.Skip(groups.Count).Take(calls.Count)]);
 
-        var none = new RowValue(new Compiled(SqlType.Bigint, _ => null), []);
-        var start = hasTag ? aggregated.ColumnOf(groups.Count) : none;
-        var sizeMs = (long?)query.Window?.Size.TotalMilliseconds;
-        var end = new RowValue(
-            new Compiled(SqlType.Bigint, row => (long?)start.Compiled.Evaluate(row) + sizeMs), start.Uses, Fact: new(start.Fact.SlackMs - sizeMs));
-        _results = [.. Enumerable.Range(0, groups.Count).Concat(Enumerable.Range(key.Length, calls.Count)).Select(aggregated.ColumnOf), start, end];
-        Node = aggregated.Select(
-            [.. columns.Select((column, index) => (column with { Label = labels.ElementAtOrDefault(index) }, _results[index]))], null);
+        var groupValues = Enumerable.Range(0, groups.Count).Select(aggregated.ColumnOf);
+        var callValues = Enumerable.Range(key.Length, calls.Count).Select(aggregated.ColumnOf);
+        _results = [.. groupValues, .. callValues, .. CreateSetAndWindowValues(aggregated, query, groups.Count)];
+        var labeledColumns = columns.Select((column, index) => column with { Label = labels.ElementAtOrDefault(index) });
+        Node = aggregated.Select([.. labeledColumns.Zip(_results)], null);
     }
 
     /// <summary>A row for each group.</summary>
@@ -54,7 +56,14 @@ internal sealed class GroupStep
     public Func<Expression, Expression> Rewrite { get; }
 
     /// <summary>The row that a group without rows would have in <see cref="Node"/>.</summary>
-    public object?[] RowOfNone => _aggregator.ResultOfNone() is var row ? Array.ConvertAll(_results, result => result.Compiled.Evaluate(row)) : [];
+    public object?[] RowOfNone
+    {
+        get
+        {
+            var row = _aggregator.ResultOfNone();
+            return Array.ConvertAll(_results, result => result.Compiled.Evaluate(row));
+        }
+    }
 
     /// <summary>Aggregates with functions that the planner has chosen. Rows have the key's columns, and then those of the results.</summary>
     public static ViewNode Aggregate(
@@ -63,23 +72,61 @@ internal sealed class GroupStep
     {
         var closing = context.ClosingOf(input, key);
         var keepsValues = Array.Exists(calls, call => call.Function.KeepsValues);
+        var state = closing is null ? "a row for each group" : "a row for each open group";
+        if (keepsValues)
+        {
+            state += ", and its values";
+        }
+
+        if (Array.Exists(calls, call => call.Function.ReadsAll))
+        {
+            state += "; a change reads its whole group";
+        }
+
+        var warning = context.WindowWarning("An aggregation", input, key);
+        if (keepsValues && input.Grows && closing is null)
+        {
+            warning ??= $"An aggregate function keeps the values of a stream, {ViewContext.Unbounded}. Group by a window too, and set grace_period.";
+        }
+
         return new ViewNode(title, [.. key.Select(column => context.NewColumn(input.Scope.Columns[column].Type)), .. results], input)
         {
             Facts = [.. key.Select(column => new ColumnFact(input.Facts[column].SlackMs)), .. new ColumnFact[calls.Length]],
             Keys = [new UniqueKey([.. Enumerable.Range(0, key.Length)], IsEnforced: true)],
             IsAppendOnly = false,
             Grows = Array.Exists(key, column => input.Facts[column].SlackMs is not null),
-            State = $"a row for each {(closing is null ? "" : "open ")}group{(keepsValues ? ", and its values" : "")}"
-                + (Array.Exists(calls, call => call.Function.ReadsAll) ? "; a change reads its whole group" : ""),
-            Warning = context.WindowWarning("An aggregation", input, key) ?? (keepsValues && input.Grows && closing is null
-                ? $"An aggregate function keeps the values of a stream, {ViewContext.Unbounded}. Group by a window too, and set grace_period."
-                : null),
+            State = state,
+            Warning = warning,
             Build = (topology, node) => topology.Group(input, key, closing).Aggregate(aggregator, new RowCodec(context.Codec, node.Width)),
         };
     }
 
     public static AggregateSlot SlotOf(int index, ViewNode input, ViewContext context) =>
         new(2 * index, input.IsAppendOnly, context.Codec, context.Functions.Dialect.Compare, context.Run);
+
+    /// <returns>The numbers of the grouping sets without expressions; a single null for a global aggregation.</returns>
+    private static List<long?> FindEmptySets(Query query, int[] key)
+    {
+        if (query.GroupingSets is { } sets)
+        {
+            return [.. sets.Index().Where(set => set.Item.Count == 0).Select(set => (long?)set.Index)];
+        }
+
+        return key.Length == 0 ? [null] : [];
+    }
+
+    /// <summary>The last two result columns: the grouping set's number or the window's start, and the window's end.</summary>
+    private static RowValue[] CreateSetAndWindowValues(ViewNode aggregated, Query query, int groupCount)
+    {
+        var alwaysNull = new RowValue(new Compiled(SqlType.Bigint, _ => null), []);
+        var hasSetOrWindow = query.GroupingSets is not null || query.Window is not null;
+        var start = hasSetOrWindow ? aggregated.ColumnOf(groupCount) : alwaysNull;
+
+        // Without a window, the size is null, and so are the end and its slack.
+        var sizeMs = (long?)query.Window?.Size.TotalMilliseconds;
+        var end = new Compiled(SqlType.Bigint, row => (long?)start.Compiled.Evaluate(row) + sizeMs);
+        return [start, new RowValue(end, start.Uses, Fact: new ColumnFact(start.Fact.SlackMs - sizeMs))];
+    }
 
     private RunningCall Plan(Call call, ViewNode input, int index)
     {
@@ -89,27 +136,51 @@ internal sealed class GroupStep
             _context.RejectRelativeTimes(argument, input.Scope);
         }
 
-        var functions = _context.Functions;
         var slot = SlotOf(index, input, _context);
         var filter = call.Filter is null ? null : _context.Compile(call.Filter, input, isCondition: true).Compiled;
-        if (call.OrderBy.Count == 0)
+        if (call.OrderBy.Count == 0 && TryPlanIncrementalCall(call, input, slot, filter) is { } incremental)
         {
-            var plain = call with { IsDistinct = false, Filter = null };
-            var aggregation = Aggregation.Of(plain, input.Scope, functions, _context.Run);
-            var running = functions.Dialect.HasAggregate(call.Name)
-                ? _context.Dialect.FindRunning(plain, aggregation, slot)
-                : OfCatalog(plain, aggregation, slot);
-            // A removal may name another of several equal values, such as 1.0 for 1.00, which a multiset of them would not find.
-            if (running is not null && (!call.IsDistinct || running is RunningCount or RunningIntegerSum or RunningExtreme))
-            {
-                var isDistinct = call.IsDistinct && running is not RunningExtreme;
-                return new RunningCall(
-                    isDistinct ? new RunningDistinct(running, aggregation.Arguments.Length, slot) : running, aggregation.Arguments, filter);
-            }
+            return incremental;
         }
 
-        var whole = Aggregation.Of(call with { Filter = null }, input.Scope, functions, _context.Run);
-        return new RunningCall(new RecomputedAggregate(whole, slot), whole.Arguments, filter);
+        var aggregation = Aggregation.Of(call with { Filter = null }, input.Scope, _context.Functions, _context.Run);
+        return new RunningCall(new RecomputedAggregate(aggregation, slot), aggregation.Arguments, filter);
+    }
+
+    /// <returns>Null if the result has to be recomputed from all rows of the group.</returns>
+    private RunningCall? TryPlanIncrementalCall(Call call, ViewNode input, AggregateSlot slot, Compiled? filter)
+    {
+        var baseCall = call with { IsDistinct = false, Filter = null };
+        var aggregation = Aggregation.Of(baseCall, input.Scope, _context.Functions, _context.Run);
+        if (FindRunningAggregate(baseCall, aggregation, slot) is not { } running)
+        {
+            return null;
+        }
+
+        // DISTINCT changes no minimum or maximum.
+        if (!call.IsDistinct || running is RunningExtreme)
+        {
+            return new RunningCall(running, aggregation.Arguments, filter);
+        }
+
+        // A removal may name another of several equal values, such as 1.0 for 1.00, which a multiset of them would not find.
+        if (running is not (RunningCount or RunningIntegerSum))
+        {
+            return null;
+        }
+
+        var distinct = new RunningDistinct(running, aggregation.Arguments.Length, slot);
+        return new RunningCall(distinct, aggregation.Arguments, filter);
+    }
+
+    private RunningAggregate? FindRunningAggregate(Call call, Aggregation aggregation, AggregateSlot slot)
+    {
+        if (_context.Functions.Dialect.HasAggregate(call.Name))
+        {
+            return _context.Dialect.FindRunning(call, aggregation, slot);
+        }
+
+        return OfCatalog(call, aggregation, slot);
     }
 
     private RunningAggregate? OfCatalog(Call call, Aggregation aggregation, AggregateSlot slot)
@@ -133,15 +204,23 @@ internal sealed class GroupStep
     private (ViewNode, int[]) InSets(ViewNode input, int[] key, IReadOnlyList<IReadOnlyList<int>> sets, List<string> texts)
     {
         var masks = sets.Select(set => texts.ConvertAll(text => set.Any(index => texts[index] == text))).ToList();
-        var added = key.Select((column, index) => (
-            _context.NewColumn(input.Scope.Columns[column].Type),
-            new ColumnFact(masks.TrueForAll(mask => mask[index]) ? input.Facts[column].SlackMs : null)));
+        var added = key.Select(CreateKeyColumn);
         var rows = input.Expand(
             $"Repeat for {sets.Count} grouping sets",
             [.. added, (_context.NewColumn(SqlType.Bigint), default)],
             key,
-            row => masks.Select((mask, set) => (object?[])[.. key.Select((column, index) => mask[index] ? row[column] : null), (long)set]));
+            row => masks.Select((mask, set) => CreateSetKey(row, mask, set)));
         return (rows, [.. Enumerable.Range(input.Width, key.Length + 1)]);
+
+        (ScopeColumn, ColumnFact) CreateKeyColumn(int column, int index)
+        {
+            var isInAllSets = masks.TrueForAll(mask => mask[index]);
+            var slackMs = isInAllSets ? input.Facts[column].SlackMs : null;
+            return (_context.NewColumn(input.Scope.Columns[column].Type), new ColumnFact(slackMs));
+        }
+
+        object?[] CreateSetKey(object?[] row, List<bool> mask, int set) =>
+            [.. key.Select((column, index) => mask[index] ? row[column] : null), (long)set];
     }
 
     /// <summary>Repeats each row for each window that holds its time, with the window's start.</summary>
@@ -153,20 +232,21 @@ internal sealed class GroupStep
         }
 
         var timeOf = ViewPlanner.Describe(input).TimeFor("WINDOW");
-        int[] times = [.. Enumerable.Range(0, input.Width).Where(column => input.Scope.Columns[column].Name == "ROWTIME")];
+        int[] timeColumns = [.. Enumerable.Range(0, input.Width).Where(column => input.Scope.Columns[column].Name == "ROWTIME")];
         var sizeMs = (long)window.Size.TotalMilliseconds;
         var advanceMs = (long)window.Advance.TotalMilliseconds;
-        var fact = new ColumnFact(_context.Shifted(times.Min(column => input.Facts[column].SlackMs), sizeMs));
+        var fact = new ColumnFact(_context.Shifted(timeColumns.Min(column => input.Facts[column].SlackMs), sizeMs));
         var rows = input.Expand(
             $"Assign {window.Kind} windows",
             [(_context.NewColumn(SqlType.Bigint), fact)],
-            times,
-            row => Starts(timeOf(row) ?? 0));
+            timeColumns,
+            row => GetWindowStarts(timeOf(row) ?? 0));
         return (rows, [.. key, input.Width]);
 
-        IEnumerable<object?[]> Starts(long timeMs)
+        IEnumerable<object?[]> GetWindowStarts(long timeMs)
         {
-            for (var start = Math.Max(0, timeMs - sizeMs + advanceMs) / advanceMs * advanceMs; start <= timeMs; start += advanceMs)
+            var firstStart = Math.Max(0, timeMs - sizeMs + advanceMs) / advanceMs * advanceMs;
+            for (var start = firstStart; start <= timeMs; start += advanceMs)
             {
                 yield return [start];
             }
@@ -185,7 +265,15 @@ internal sealed class GroupStep
         object isRow = true;
         var (marked, marker) = input.WithColumns([new RowValue(new Compiled(SqlType.Boolean, _ => isRow), [])], _context);
         var constants = sets.ConvertAll(set =>
-            Enumerable.Range(0, marked.Width).Select(column => (object?)(column == key.LastOrDefault(-1) ? set : null)).ToArray());
+        {
+            var row = new object?[marked.Width];
+            if (key is [.., var setColumn])
+            {
+                row[setColumn] = set;
+            }
+
+            return row;
+        });
         var rows = new ViewNode(null, marked.Scope.Columns, marked)
         {
             OnNeed = marked.Need,

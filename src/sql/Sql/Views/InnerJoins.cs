@@ -15,41 +15,61 @@ internal static class InnerJoins
         }
 
         List<FromPart> members = [.. parts.SelectMany(part => part.Inner?.Members ?? [part])];
-        List<Expression> all = [.. parts.SelectMany(part => part.Inner?.On ?? []), .. on];
+        List<Expression> joinConditions = [.. parts.SelectMany(part => part.Inner?.On ?? []), .. on];
         List<ScopeColumn> selectable = [.. members.SelectMany(member => member.Selectable)];
         var scope = new Scope([.. members.SelectMany(member => member.Scope.Columns)]);
-        return new FromPart(scope, selectable, conditions => Plan([.. members], [.. all, .. conditions], selectable, context))
+        return new FromPart(scope, selectable, conditions => Plan([.. members], [.. joinConditions, .. conditions], selectable, context))
         {
-            Inner = (members, all),
+            Inner = (members, joinConditions),
         };
     }
 
-    private static ViewNode Plan(List<FromPart> waiting, List<Expression> conditions, List<ScopeColumn> selectable, ViewContext context)
+    private static ViewNode Plan(List<FromPart> remaining, List<Expression> conditions, List<ScopeColumn> selectable, ViewContext context)
     {
-        var open = conditions.FindAll(condition => !JoinedSubquery.IsIn(condition, context));
-        var first = waiting.Find(member => member.Lateral is null) ?? waiting[0];
-        waiting.Remove(first);
-        var rows = first.Plan(Take(first.Decides));
-        while (waiting.Count > 0)
+        var pendingConditions = conditions.FindAll(condition => !JoinedSubquery.IsIn(condition, context));
+        var first = remaining.Find(member => member.Lateral is null) ?? remaining[0];
+        remaining.Remove(first);
+        var rows = first.Plan(TakeConditions(first.Decides));
+        while (remaining.Count > 0)
         {
-            var known = rows.Scope;
-            var ready = waiting.FindAll(member => member.Lateral?.Arguments.SelectMany(Names.ColumnsOf).All(known.Has) ?? true);
-            var next = ready.Find(member => open.Exists(condition => HashJoin.SidesOf(condition, known, member.Scope) is not null)) ?? ready[0];
-            waiting.Remove(next);
-            var right = next.Lateral is null ? next.Plan(Take(next.Decides)) : null;
-            var on = Take(condition => Names.ColumnsOf(condition).TrueForAll(column => known.Has(column) || next.Scope.Has(column)));
-            rows = right is null
-                ? next.Lateral!.Join(rows, on, false)
-                : new JoinStep(rows, right, on, keepsLeft: false, keepsRight: false, context).Pairs([]);
+            var next = ChooseNextMember(remaining, rows.Scope, pendingConditions);
+            remaining.Remove(next);
+            if (next.Lateral is { } lateral)
+            {
+                rows = lateral.Join(rows, TakeJoinConditions(rows.Scope, next.Scope), false);
+            }
+            else
+            {
+                var right = next.Plan(TakeConditions(next.Decides));
+                var on = TakeJoinConditions(rows.Scope, next.Scope);
+                rows = new JoinStep(rows, right, on, keepsLeft: false, keepsRight: false, context).Pairs([]);
+            }
         }
 
-        return rows.Renamed(rows.Scope.Columns, selectable).Where(conditions.Where(condition => JoinedSubquery.IsIn(condition, context)), context);
+        var subqueryConditions = conditions.Where(condition => JoinedSubquery.IsIn(condition, context));
+        return rows.Renamed(rows.Scope.Columns, selectable).Where(subqueryConditions, context);
 
-        List<Expression> Take(Predicate<Expression> isWanted)
+        List<Expression> TakeJoinConditions(Scope left, Scope right) => TakeConditions(
+            condition => Names.ColumnsOf(condition).TrueForAll(column => left.Has(column) || right.Has(column)));
+
+        List<Expression> TakeConditions(Predicate<Expression> isWanted)
         {
-            var taken = open.FindAll(isWanted);
-            open.RemoveAll(isWanted);
+            var taken = pendingConditions.FindAll(isWanted);
+            pendingConditions.RemoveAll(isWanted);
             return taken;
         }
+    }
+
+    /// <summary>Prefers a member that has an equality with those joined so far, to avoid a cross product.</summary>
+    private static FromPart ChooseNextMember(List<FromPart> members, Scope joinedScope, List<Expression> conditions)
+    {
+        var candidates = members.FindAll(HasLateralInputs);
+        return candidates.Find(HasJoinKey) ?? candidates[0];
+
+        bool HasLateralInputs(FromPart member) =>
+            member.Lateral is null || member.Lateral.Arguments.SelectMany(Names.ColumnsOf).All(joinedScope.Has);
+
+        bool HasJoinKey(FromPart member) =>
+            conditions.Exists(condition => HashJoin.SidesOf(condition, joinedScope, member.Scope) is not null);
     }
 }

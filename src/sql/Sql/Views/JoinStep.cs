@@ -5,7 +5,7 @@ using Milena.Streams;
 
 namespace Milena.Sql.Views;
 
-/// <summary>Plans a join of two steps: by their equal values, and by ranges of time where a condition bounds them.</summary>
+/// <summary>Plans a join of two steps: by their join keys, and by time ranges where a condition bounds them.</summary>
 internal sealed class JoinStep
 {
     private const long MinBucketMs = 1000;
@@ -21,79 +21,114 @@ internal sealed class JoinStep
     private readonly Closing? _closing;
 
     /// <param name="on">The parts of the condition. Their columns are unambiguous among those of both sides.</param>
-    /// <param name="keepsLeft">Whether left rows are in the result by themselves.</param>
+    /// <param name="keepsLeft">Whether unmatched left rows are in the result.</param>
     public JoinStep(ViewNode left, ViewNode right, IReadOnlyList<Expression> on, bool keepsLeft, bool keepsRight, ViewContext context)
     {
         _context = context;
-        var both = new ViewNode(null, [.. left.Scope.Columns, .. right.Scope.Columns])
+        var joinedColumns = new ViewNode(null, [.. left.Scope.Columns, .. right.Scope.Columns])
         {
             Build = (_, _) => throw new InvalidOperationException("This step only names the columns of a condition."),
         };
-        _detail = PlanText.List("on", on, both);
-        var equal = new List<(RowValue Left, RowValue Right)>();
-        var others = new List<Expression>();
+        _detail = PlanText.List("on", on, joinedColumns);
+        var joinKeys = new List<(RowValue Left, RowValue Right)>();
+        var residual = new List<Expression>();
         foreach (var condition in on)
         {
-            if (HashJoin.SidesOf(condition, left.Scope, right.Scope) is var (first, second)
-                && (context.Compile(first, left), context.Compile(second, right)) is var (ofLeft, ofRight)
-                && context.Functions.Dialect.AsHashKeys(ofLeft.Compiled, ofRight.Compiled) is var (leftKey, rightKey))
+            if (FindJoinKey(condition, left, right) is { } joinKey)
             {
-                equal.Add((ofLeft.As(leftKey), ofRight.As(rightKey)));
+                joinKeys.Add(joinKey);
             }
             else
             {
-                others.Add(condition);
+                residual.Add(condition);
             }
         }
 
-        _left = new Side(left.WithColumns(equal.Select(pair => pair.Left), context), left.Width, keepsLeft);
-        _right = new Side(right.WithColumns(equal.Select(pair => pair.Right), context), right.Width, keepsRight);
-        _slacksMs = [.. equal.Select(pair => RowSteps.Larger(pair.Left.Fact.SlackMs, pair.Right.Fact.SlackMs))];
+        _left = new Side(left.WithColumns(joinKeys.Select(pair => pair.Left), context), left.Width, keepsLeft);
+        _right = new Side(right.WithColumns(joinKeys.Select(pair => pair.Right), context), right.Width, keepsRight);
+        _slacksMs = [.. joinKeys.Select(pair => RowSteps.Larger(pair.Left.Fact.SlackMs, pair.Right.Fact.SlackMs))];
         _closing = context.ClosingOf(_slacksMs);
         if (_closing is null && context.Options.Grace is not null)
         {
-            (_left, _right, _closing) = InBuckets(_left, _right, others) is var (point, range, closing) ? (point, range, closing)
-                : InBuckets(_right, _left, others) is var (rightPoint, leftRange, swapped) ? (leftRange, rightPoint, swapped)
-                : (_left, _right, null);
+            if (InBuckets(_left, _right, residual) is { } byLeftTime)
+            {
+                _left = byLeftTime.Point;
+                _right = byLeftTime.Range;
+                _closing = byLeftTime.Closing;
+            }
+            else if (InBuckets(_right, _left, residual) is { } byRightTime)
+            {
+                _left = byRightTime.Range;
+                _right = byRightTime.Point;
+                _closing = byRightTime.Closing;
+            }
         }
 
-        var compiled = others.ConvertAll(condition => context.Compile(condition, both, isCondition: true));
+        var compiled = residual.ConvertAll(condition => context.Compile(condition, joinedColumns, isCondition: true));
         _conditions = [.. compiled.Select(condition => condition.Compiled)];
         _left.Node.Need(_left.Key);
         _right.Node.Need(_right.Key);
-        compiled.ForEach(condition => Array.ForEach(condition.Uses, Need));
+        foreach (var column in compiled.SelectMany(condition => condition.Uses))
+        {
+            Need(column);
+        }
     }
 
-    private string State => $"both sides' rows{(_closing is null ? "" : " of open windows")}";
+    private string State => _closing is null ? "both sides' rows" : "both sides' rows of open windows";
 
-    private string? Warning => _closing is not null || !(_left.Node.Grows || _right.Node.Grows) ? null
-        : $"A join keeps all rows of a stream, {ViewContext.Unbounded}. Join streams by equal windows or within a range of event time, "
-            + "and set grace_period.";
+    private string? Warning
+    {
+        get
+        {
+            var hasGrowingInput = _left.Node.Grows || _right.Node.Grows;
+            if (_closing is not null || !hasGrowingInput)
+            {
+                return null;
+            }
 
-    /// <summary>The matching pairs, and the kept rows without a partner.</summary>
-    /// <param name="noRight">The right columns of a left row without a partner; null for nulls.</param>
+            return $"A join keeps all rows of a stream, {ViewContext.Unbounded}. Join streams by equal windows or within a range of event time, "
+                + "and set grace_period.";
+        }
+    }
+
+    private string KindName
+    {
+        get
+        {
+            if (_left.IsKept)
+            {
+                return _right.IsKept ? "Full" : "Left";
+            }
+
+            return _right.IsKept ? "Right" : "Inner";
+        }
+    }
+
+    /// <summary>The matching pairs, and the unmatched rows of the outer sides.</summary>
+    /// <param name="noRight">The right columns of an unmatched left row; null for nulls.</param>
     public ViewNode Pairs(IReadOnlyList<ScopeColumn> selectable, object?[]? noRight = null)
     {
         var left = _left;
         var right = _right;
         var noLeft = new object?[left.Width];
-        var kind = left.IsKept ? right.IsKept ? "Full" : "Left" : right.IsKept ? "Right" : "Inner";
         noRight ??= new object?[right.Width];
-        return new ViewNode($"{kind} join{_detail}", [.. left.Columns, .. right.Columns], left.Node, right.Node)
+        var isInnerJoin = !left.IsKept && !right.IsKept;
+        return new ViewNode($"{KindName} join{_detail}", [.. left.Columns, .. right.Columns], left.Node, right.Node)
         {
             Selectable = selectable,
             Facts = [.. FactsOf(left, isPadded: right.IsKept), .. FactsOf(right, isPadded: left.IsKept)],
             Keys = left.IsKept && right.IsKept ? [] : KeysOfPairs(),
-            IsAppendOnly = left.Node.IsAppendOnly && right.Node.IsAppendOnly && !left.IsKept && !right.IsKept,
+            IsAppendOnly = isInnerJoin && left.Node.IsAppendOnly && right.Node.IsAppendOnly,
             State = State,
             Warning = Warning,
             OnNeed = Need,
             Build = (topology, _) =>
             {
-                Func<object?[], object?[]>? leftAlone = left.IsKept ? row => Pair(row, noRight) : null;
-                Func<object?[], object?[]>? rightAlone = right.IsKept ? row => Pair(noLeft, row) : null;
-                var joined = Group(topology, left).Join(Group(topology, right), Pair, Condition(), leftAlone, rightAlone);
-                return WithKeyless(topology, WithKeyless(topology, joined, left, leftAlone), right, rightAlone);
+                Func<object?[], object?[]>? padLeftRow = left.IsKept ? row => Pair(row, noRight) : null;
+                Func<object?[], object?[]>? padRightRow = right.IsKept ? row => Pair(noLeft, row) : null;
+                var joined = Group(topology, left).Join(Group(topology, right), Pair, Condition(), padLeftRow, padRightRow);
+                joined = WithKeyless(topology, joined, left, padLeftRow);
+                return WithKeyless(topology, joined, right, padRightRow);
             },
         };
     }
@@ -101,8 +136,9 @@ internal sealed class JoinStep
     /// <summary>The left rows, with a last column that says whether a right row matches.</summary>
     public ViewNode Marks(IReadOnlyList<ScopeColumn> selectable)
     {
+        // Boxed once for all rows.
         object matched = true, unmatched = false;
-        object?[] Marked(object?[] row, bool isMatched) => [.. row.AsSpan(0, _left.Width), isMatched ? matched : unmatched];
+        object?[] AppendMatchFlag(object?[] row, bool isMatched) => [.. row.AsSpan(0, _left.Width), isMatched ? matched : unmatched];
         return new ViewNode($"Semi join{_detail}", [.. _left.Columns, _context.NewColumn(SqlType.Boolean)], _left.Node, _right.Node)
         {
             Selectable = selectable,
@@ -114,7 +150,10 @@ internal sealed class JoinStep
             Warning = Warning,
             OnNeed = column => _left.Node.Need(column < _left.Width ? [column] : []),
             Build = (topology, _) =>
-                WithKeyless(topology, Group(topology, _left).Match(Group(topology, _right), Marked, Condition()), _left, row => Marked(row, false)),
+            {
+                var marked = Group(topology, _left).Match(Group(topology, _right), AppendMatchFlag, Condition());
+                return WithKeyless(topology, marked, _left, row => AppendMatchFlag(row, isMatched: false));
+            },
         };
     }
 
@@ -133,8 +172,16 @@ internal sealed class JoinStep
 
     /// <summary>Null equals nothing, so rows with a null in their key need no state.</summary>
     private static KRelation<object?[]> WithKeyless(
-        ViewTopology topology, KRelation<object?[]> joined, Side side, Func<object?[], object?[]>? alone) =>
-        alone is null || side.Key.Length == 0 ? joined : joined.Concat(topology.Of(side.Node).Filter(row => !HasKey(row, side.Key)).Map(alone));
+        ViewTopology topology, KRelation<object?[]> joined, Side side, Func<object?[], object?[]>? padUnmatched)
+    {
+        if (padUnmatched is null || side.Key.Length == 0)
+        {
+            return joined;
+        }
+
+        var withNullKey = topology.Of(side.Node).Filter(row => !HasKey(row, side.Key));
+        return joined.Concat(withNullKey.Map(padUnmatched));
+    }
 
     private static IEnumerable<UniqueKey> KeysOf(Side side, int offset) => side.Node.Keys
         .Where(key => Array.TrueForAll(key.Columns, column => column < side.Width))
@@ -149,39 +196,104 @@ internal sealed class JoinStep
         _ => [],
     };
 
+    private (RowValue Left, RowValue Right)? FindJoinKey(Expression condition, ViewNode left, ViewNode right)
+    {
+        if (HashJoin.SidesOf(condition, left.Scope, right.Scope) is not { } operands)
+        {
+            return null;
+        }
+
+        var leftValue = _context.Compile(operands.Left, left);
+        var rightValue = _context.Compile(operands.Right, right);
+        if (_context.Functions.Dialect.AsHashKeys(leftValue.Compiled, rightValue.Compiled) is not { } hashKeys)
+        {
+            return null;
+        }
+
+        var (leftKey, rightKey) = hashKeys;
+        return (leftValue.As(leftKey), rightValue.As(rightKey));
+    }
+
     private KGroupedRelation<RowKey, object?[]> Group(ViewTopology topology, Side side) => topology.Of(side.Node)
         .Filter(row => HasKey(row, side.Key))
         .Map(row => row, topology.FormatOf(side.Node))
         .GroupBy(row => new RowKey(row, side.Key), topology.Keys, _closing?.At);
 
-    private void Need(int column) => (column < _left.Width ? _left : _right).Node.Need(column < _left.Width ? column : column - _left.Width);
+    private void Need(int column)
+    {
+        if (column < _left.Width)
+        {
+            _left.Node.Need(column);
+        }
+        else
+        {
+            _right.Node.Need(column - _left.Width);
+        }
+    }
 
     private object?[] Pair(object?[] left, object?[] right) => [.. left.AsSpan(0, _left.Width), .. right.AsSpan(0, _right.Width)];
 
-    private Func<object?[], object?[], bool>? Condition() => _conditions.Length == 0 ? null : (left, right) =>
+    private Func<object?[], object?[], bool>? Condition()
     {
-        var both = Pair(left, right);
-        return Array.TrueForAll(_conditions, condition => RowSteps.Holds(condition, both));
-    };
+        if (_conditions.Length == 0)
+        {
+            return null;
+        }
+
+        return (left, right) =>
+        {
+            var joined = Pair(left, right);
+            return Array.TrueForAll(_conditions, condition => RowSteps.Holds(condition, joined));
+        };
+    }
 
     /// <summary>A row changes as long as its key does, so only the key's columns still follow event time.</summary>
-    private IEnumerable<ColumnFact> FactsOf(Side side, bool isPadded) => Enumerable.Range(0, side.Width).Select(column => new ColumnFact(
-        isPadded ? null
-        : column == side.Time.Column ? side.Time.SlackMs
-        : _slacksMs.ElementAtOrDefault(Array.IndexOf(side.Key, column))));
+    private IEnumerable<ColumnFact> FactsOf(Side side, bool isPadded)
+    {
+        return Enumerable.Range(0, side.Width).Select(column => new ColumnFact(FindSlackMs(column)));
 
-    /// <summary>A side's key stays unique if the other side is unique by the equal columns. Two keys together always are.</summary>
+        long? FindSlackMs(int column)
+        {
+            if (isPadded)
+            {
+                return null;
+            }
+
+            if (column == side.Time.Column)
+            {
+                return side.Time.SlackMs;
+            }
+
+            return _slacksMs.ElementAtOrDefault(Array.IndexOf(side.Key, column));
+        }
+    }
+
+    /// <summary>
+    /// A side's unique key stays unique if the other side is unique by the join key. A unique key of each side together
+    /// is always unique.
+    /// </summary>
     private List<UniqueKey> KeysOfPairs()
     {
-        static bool IsUnique(Side side) => side.Node.Keys.Any(key => key.Columns.All(side.Key.Contains));
+        static bool IsUniqueByJoinKey(Side side) => side.Node.Keys.Any(key => key.Columns.All(side.Key.Contains));
         var left = KeysOf(_left, 0).ToList();
         var right = KeysOf(_right, _left.Width).ToList();
-        return
-        [
-            .. IsUnique(_right) && !_right.IsKept ? left : [],
-            .. IsUnique(_left) && !_left.IsKept ? right : [],
-            .. left.Take(1).SelectMany(_ => right.Take(1), (first, second) => first with { Columns = [.. first.Columns, .. second.Columns] }),
-        ];
+        var keys = new List<UniqueKey>();
+        if (IsUniqueByJoinKey(_right) && !_right.IsKept)
+        {
+            keys.AddRange(left);
+        }
+
+        if (IsUniqueByJoinKey(_left) && !_left.IsKept)
+        {
+            keys.AddRange(right);
+        }
+
+        if (left.Count > 0 && right.Count > 0)
+        {
+            keys.Add(left[0] with { Columns = [.. left[0].Columns, .. right[0].Columns] });
+        }
+
+        return keys;
     }
 
     /// <summary>
@@ -190,36 +302,96 @@ internal sealed class JoinStep
     /// </summary>
     private (Side Point, Side Range, Closing Closing)? InBuckets(Side point, Side range, List<Expression> conditions)
     {
-        RowValue? TimeIn(Side side, Expression value) =>
-            Names.ColumnsOf(value) is { Count: > 0 } columns && columns.TrueForAll(side.Node.Scope.Has)
-            && _context.Compile(value, side.Node) is { Fact.SlackMs: not null } time
-                ? time
-                : null;
-        var bounds = conditions.SelectMany(BoundsOf).ToList();
-        var found = bounds.SelectMany(_ => bounds, (lower, upper) => (lower, upper))
-            .Where(pair => ExpressionText.Of(pair.lower.High) == ExpressionText.Of(pair.upper.Low))
-            .Select(pair => (Time: TimeIn(point, pair.lower.High), Low: TimeIn(range, pair.lower.Low), High: TimeIn(range, pair.upper.High)))
-            .FirstOrDefault(times => times.Time is not null && times.Time.Type == times.Low?.Type && times.Time.Type == times.High?.Type);
-        if (range.IsKept || found is not ({ } time, { } low, { } high))
+        if (FindTimeRange(point, range, conditions) is not { } timeRange || range.IsKept)
         {
             return null;
         }
+
+        var (time, low, high) = timeRange;
 
         // Slack says only how early a time can be. The end of a window has none, and can be a whole window later.
         var rangeMs = Math.Max(low.Fact.SlackMs!.Value - high.Fact.SlackMs!.Value, high.Fact.SlackMs.Value);
         var bucketMs = Math.Max(Math.Max(MinBucketMs, rangeMs), _context.LongestShiftMs / BucketsPerShift);
         var slackMs = Math.Max(time.Fact.SlackMs!.Value, low.Fact.SlackMs.Value) + (2 * bucketMs);
-        long? BucketOf(RowValue value, object?[] row) =>
-            RowValue.Evaluate(value.Compiled, row) is { } at ? _context.MillisecondsOf(at) / bucketMs : null;
-        IEnumerable<object?[]> Buckets(object?[] row) => (BucketOf(low, row), BucketOf(high, row)) is not ({ } first, { } last) ? []
-            : last - first < MaxBuckets ? Enumerable.Range(0, (int)Math.Max(0, last - first + 1)).Select(step => (object?[])[first + step])
-            : throw SqlError.Of(SqlError.ProgramLimitExceeded, $"A row's range of time in a join is more than {MaxBuckets} times the usual one.");
-        var (points, bucket) = point.Node.WithColumns([new RowValue(new Compiled(SqlType.Bigint, row => BucketOf(time, row)), time.Uses)], _context);
-        var ranges = range.Node.Expand("Assign time buckets", [(_context.NewColumn(SqlType.Bigint), default)], [.. low.Uses, .. high.Uses], Buckets);
+
+        var pointBucket = new RowValue(new Compiled(SqlType.Bigint, row => GetBucket(time, row)), time.Uses);
+        var (points, bucket) = point.Node.WithColumns([pointBucket], _context);
+        var ranges = range.Node.Expand(
+            "Assign time buckets", [(_context.NewColumn(SqlType.Bigint), default)], [.. low.Uses, .. high.Uses], GetBucketsInRange);
         return (
             point with { Node = points, Key = [.. point.Key, bucket[0]], Time = (time.Column, slackMs + MinBucketMs) },
             range with { Node = ranges, Key = [.. range.Key, range.Node.Width] },
             new Closing(key => ((long)key[key.Columns.Length - 1]! * bucketMs) + slackMs));
+
+        long? GetBucket(RowValue value, object?[] row)
+        {
+            var instant = RowValue.Evaluate(value.Compiled, row);
+            return instant is null ? null : _context.MillisecondsOf(instant) / bucketMs;
+        }
+
+        IEnumerable<object?[]> GetBucketsInRange(object?[] row)
+        {
+            var lowBucket = GetBucket(low, row);
+            var highBucket = GetBucket(high, row);
+            if (lowBucket is not { } first || highBucket is not { } last)
+            {
+                return [];
+            }
+
+            if (last - first >= MaxBuckets)
+            {
+                throw SqlError.Of(
+                    SqlError.ProgramLimitExceeded,
+                    $"A row's range of time in a join is more than {MaxBuckets} times the usual one.");
+            }
+
+            var count = (int)Math.Max(0, last - first + 1);
+            return Enumerable.Range(0, count).Select(step => (object?[])[first + step]);
+        }
+    }
+
+    /// <summary>Finds two bounds that put an event time of one side between two event times of the other.</summary>
+    private (RowValue Time, RowValue Low, RowValue High)? FindTimeRange(Side point, Side range, List<Expression> conditions)
+    {
+        var bounds = conditions.SelectMany(BoundsOf).ToList();
+        foreach (var lower in bounds)
+        {
+            foreach (var upper in bounds)
+            {
+                if (ExpressionText.Of(lower.High) != ExpressionText.Of(upper.Low))
+                {
+                    continue;
+                }
+
+                var time = CompileEventTime(point, lower.High);
+                var low = CompileEventTime(range, lower.Low);
+                var high = CompileEventTime(range, upper.High);
+                if (time is null || low is null || high is null)
+                {
+                    continue;
+                }
+
+                if (time.Type == low.Type && time.Type == high.Type)
+                {
+                    return (time, low, high);
+                }
+            }
+        }
+
+        return null;
+    }
+
+    /// <returns>Null unless the expression uses only columns of this side, and follows event time.</returns>
+    private RowValue? CompileEventTime(Side side, Expression expression)
+    {
+        var columns = Names.ColumnsOf(expression);
+        if (columns.Count == 0 || !columns.TrueForAll(side.Node.Scope.Has))
+        {
+            return null;
+        }
+
+        var value = _context.Compile(expression, side.Node);
+        return value.Fact.SlackMs is null ? null : value;
     }
 
     /// <param name="Width">The columns that are in the result. The node has those of computed keys behind them.</param>

@@ -21,9 +21,10 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         var text = $"$S{context.Subqueries.Count}";
         context.Subqueries.Add(text, new JoinedSubquery(query.Kind, rows, correlation, context));
         var type = query.Kind == SubQueryKind.Value ? rows.Selectable[0].Type : SqlType.Boolean;
+        Expression[] operand = value is null ? [] : [value];
         return new Computed(
             text,
-            [.. correlation.Arguments, .. value is null ? [] : new[] { value }],
+            [.. correlation.Arguments, .. operand],
             _ => new Compiled(type, _ => throw ViewContext.Unsupported("a subquery in this place", "Compute it in the select list of a subquery.")));
     }
 
@@ -34,15 +35,21 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
     /// <param name="isCondition">Whether null and false mean the same for a whole expression.</param>
     public static ViewNode Join(ViewNode input, List<Expression> expressions, ViewContext context, bool isCondition = false)
     {
-        var joined = new Dictionary<string, Expression>();
-        for (var i = 0; i < expressions.Count && context.Subqueries.Count > 0; i++)
+        if (context.Subqueries.Count == 0)
         {
-            expressions[i] = Replace(expressions[i], isCondition ? expressions[i] : null);
+            return input;
+        }
+
+        var joined = new Dictionary<string, Expression>();
+        for (var i = 0; i < expressions.Count; i++)
+        {
+            var wholeCondition = isCondition ? expressions[i] : null;
+            expressions[i] = ReplacePlaceholders(expressions[i], wholeCondition);
         }
 
         return input;
 
-        Expression Replace(Expression expression, Expression? condition) => expression.Replace(part =>
+        Expression ReplacePlaceholders(Expression expression, Expression? condition) => expression.Replace(part =>
         {
             if (part is not Computed computed || !context.Subqueries.TryGetValue(computed.Text, out var subquery))
             {
@@ -52,7 +59,7 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
             var text = ExpressionText.Of(computed);
             if (!joined.TryGetValue(text, out var value))
             {
-                var arguments = computed.Arguments.Select(argument => Replace(argument, null)).ToList();
+                var arguments = computed.Arguments.Select(argument => ReplacePlaceholders(argument, null)).ToList();
                 (input, value) = subquery.Join(input, arguments, ReferenceEquals(part, condition));
                 joined[text] = value;
             }
@@ -61,11 +68,12 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         });
     }
 
-    /// <summary>The rows with made-up names, so that none collides with those of the outer query.</summary>
-    private ViewNode Hidden(ViewNode node, int results)
+    /// <summary>The rows with generated column names, so that none collides with those of the outer query.</summary>
+    private ViewNode Hidden(ViewNode node, int resultCount)
     {
-        List<ScopeColumn> columns =
-            [.. node.Scope.Columns.Select((column, index) => index < results ? context.NewColumn(column.Type) with { Label = column.Name } : column)];
+        var results = node.Scope.Columns.Take(resultCount)
+            .Select(column => context.NewColumn(column.Type) with { Label = column.Name });
+        List<ScopeColumn> columns = [.. results, .. node.Scope.Columns.Skip(resultCount)];
         return node.Renamed(columns, [], [.. node.Facts.Select(fact => fact with { Rank = null })]);
     }
 
@@ -75,6 +83,7 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         var inner = Hidden(rows, rows.Selectable.Count);
         if (kind == SubQueryKind.Exists)
         {
+            // A subquery with a default row, such as a global aggregation, always has a row.
             return correlation.Default is null ? Exists(input, inner, on) : (input, new Literal(true));
         }
 
@@ -85,28 +94,56 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
             defaults[column] = correlation.Default?[0];
             var result = RowSteps.NameOf(single.Scope.Columns[column]);
             var node = new JoinStep(input, single, on, keepsLeft: true, keepsRight: false, context).Pairs(input.Selectable, defaults);
-            return (node, kind == SubQueryKind.Value ? result : Contains(new Binary("=", arguments[^1], result)));
+            if (kind == SubQueryKind.Value)
+            {
+                return (node, result);
+            }
+
+            return (node, Contains(new Binary("=", arguments[^1], result)));
         }
 
+        return JoinInSubquery(input, inner, on, operand: arguments[^1], isCondition);
+    }
+
+    private (ViewNode, Expression) JoinInSubquery(
+        ViewNode input, ViewNode inner, List<Expression> on, Expression operand, bool isCondition)
+    {
         var item = RowSteps.NameOf(inner.Scope.Columns[0]);
-        // With each item once, its further copies touch no outer rows.
-        var items = inner.Keys.Count > 0 ? inner : new OrderSteps(context).First(inner, [.. Enumerable.Range(0, inner.Width)], "Distinct");
-        (input, var found) = Exists(input, items, [.. on, new Binary("=", arguments[^1], item)]);
+        // Removing duplicates keeps further copies of an item from touching the outer rows.
+        var items = inner.Keys.Count > 0 ? inner : RemoveDuplicateRows(inner);
+        (input, var found) = Exists(input, items, [.. on, new Binary("=", operand, item)]);
         if (isCondition || !context.Functions.Dialect.Rules.HasThreeValuedLogic)
         {
             return (input, found);
         }
 
-        // Without a match, the result is null if either operand of any comparison was.
-        (input, var isOpen) = Exists(input, correlation.IsByEquality ? NullOrNot(inner) : inner, [.. on, OpenComparison(arguments[^1], item)]);
-        return (input, new Case(null, [(found, new Literal(true)), (isOpen, new Literal(null))], new Literal(false)));
+        // Without a match, the result is null if either operand of any comparison was null.
+        var nullCandidates = correlation.IsByEquality ? NullOrNot(inner) : inner;
+        (input, var isUnknown) = Exists(input, nullCandidates, [.. on, OpenComparison(operand, item)]);
+        return (input, new Case(null, [(found, new Literal(true)), (isUnknown, new Literal(null))], new Literal(false)));
     }
 
-    private Expression Contains(Expression test) =>
-        context.Functions.Dialect.Rules.HasThreeValuedLogic ? test : new Case(null, [(test, new Literal(true))], new Literal(false));
+    private ViewNode RemoveDuplicateRows(ViewNode node) =>
+        new OrderSteps(context).First(node, [.. Enumerable.Range(0, node.Width)], "Distinct");
 
-    private Binary OpenComparison(Expression value, ColumnReference item) =>
-        new("OR", new IsNull(new Call("COALESCE", [value])), correlation.IsByEquality ? item : new IsNull(new Call("COALESCE", [item])));
+    /// <summary>Without three-valued logic, IN gives false in place of null.</summary>
+    private Expression Contains(Expression test)
+    {
+        if (context.Functions.Dialect.Rules.HasThreeValuedLogic)
+        {
+            return test;
+        }
+
+        return new Case(null, [(test, new Literal(true))], new Literal(false));
+    }
+
+    private Binary OpenComparison(Expression value, ColumnReference item)
+    {
+        var isValueNull = new IsNull(new Call("COALESCE", [value]));
+        // With a correlation by equality, the item column already holds the null flag.
+        Expression isItemNull = correlation.IsByEquality ? item : new IsNull(new Call("COALESCE", [item]));
+        return new Binary("OR", isValueNull, isItemNull);
+    }
 
     /// <summary>At most two rows for each outer row, whose first column says whether an item is null.</summary>
     /// <remarks>They change far less often than the items.</remarks>
@@ -115,7 +152,7 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         var isNull = new RowValue(new Compiled(SqlType.Boolean, row => row[0] is null), [0]);
         var carried = inner.Scope.Columns.Select((column, index) => (column, inner.ColumnOf(index))).Skip(1);
         var flags = inner.Select([(inner.Scope.Columns[0] with { Type = SqlType.Boolean }, isNull), .. carried], []);
-        return new OrderSteps(context).First(flags, [.. Enumerable.Range(0, flags.Width)], "Distinct");
+        return RemoveDuplicateRows(flags);
     }
 
     private (ViewNode, Expression) Exists(ViewNode input, ViewNode inner, List<Expression> on)
@@ -145,9 +182,10 @@ internal sealed class JoinedSubquery(SubQueryKind kind, ViewNode rows, Correlati
         }
 
         inner.Need([0, .. key]);
-        RunningCall[] calls = [new(new RunningSingle(GroupStep.SlotOf(0, inner, context)), [inner.ColumnOf(0).Compiled], null)];
-        var single = GroupStep.Aggregate(
-            "Single row", inner, key, calls, new RowAggregator(key, calls, -1, context.Codec), context, [inner.Scope.Columns[0]]);
+        var function = new RunningSingle(GroupStep.SlotOf(0, inner, context));
+        RunningCall[] calls = [new RunningCall(function, [inner.ColumnOf(0).Compiled], Filter: null)];
+        var aggregator = new RowAggregator(key, calls, marker: -1, context.Codec);
+        var single = GroupStep.Aggregate("Single row", inner, key, calls, aggregator, context, [inner.Scope.Columns[0]]);
         return (single.Renamed([.. inner.Scope.Columns.Skip(1), inner.Scope.Columns[0]], []), key.Length);
     }
 }

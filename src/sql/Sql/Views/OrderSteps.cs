@@ -10,17 +10,23 @@ internal sealed class OrderSteps(ViewContext context)
 {
     /// <summary>One row of those that agree in some columns.</summary>
     /// <param name="title">Null to hide the step in EXPLAIN.</param>
-    public ViewNode First(ViewNode all, int[] key, string? title)
+    public ViewNode First(ViewNode source, int[] key, string? title)
     {
-        var (input, _) = all.WithColumns(Array.Empty<RowValue>(), context);
+        var (input, _) = source.WithColumns(Array.Empty<RowValue>(), context);
         input.Need(key);
         var closing = context.ClosingOf(input, key);
+        var state = input.IsAppendOnly ? "the key of each different row" : "each different row";
+        if (closing is not null)
+        {
+            state += " of open windows";
+        }
+
         return new ViewNode(title, input.Scope.Columns, input)
         {
             Selectable = input.Selectable,
             Facts = FactsOf(input, key),
             Keys = [new UniqueKey(key, IsEnforced: true)],
-            State = $"{(input.IsAppendOnly ? "the key of each" : "each")} different row{(closing is null ? "" : " of open windows")}",
+            State = state,
             Warning = title is null ? null : context.WindowWarning("DISTINCT", input, key),
             OnNeed = input.Need,
             Build = (topology, _) => topology.Group(input, key, closing).First(),
@@ -28,28 +34,47 @@ internal sealed class OrderSteps(ViewContext context)
     }
 
     /// <summary>The first rows of each partition. A last column has their rank.</summary>
-    public ViewNode Top(ViewNode all, int[] key, IReadOnlyList<SortColumn> sorts, long limit, Ranking ranking, string detail)
+    public ViewNode Top(ViewNode source, int[] key, IReadOnlyList<SortColumn> sorts, long limit, Ranking ranking, string detail)
     {
-        var (input, _) = all.WithColumns(Array.Empty<RowValue>(), context);
+        var (input, _) = source.WithColumns(Array.Empty<RowValue>(), context);
         input.Need(key.Concat(sorts.Select(sort => sort.Column)));
         var closing = context.ClosingOf(input, key);
         var order = new RowOrder(sorts, context.Functions.Dialect.Compare);
-        UniqueKey[] own = ranking != Ranking.RowNumber ? [] : [new UniqueKey(limit == 1 ? key : [.. key, input.Width], IsEnforced: true)];
+        UniqueKey[] rankKeys = [];
+        if (ranking == Ranking.RowNumber)
+        {
+            var uniqueColumns = limit == 1 ? key : [.. key, input.Width];
+            rankKeys = [new UniqueKey(uniqueColumns, IsEnforced: true)];
+        }
+
+        var warning = context.WindowWarning("A top-N", input, key);
+        if (closing is null && !input.IsAppendOnly && input.Grows)
+        {
+            warning ??= $"A top-N keeps all rows of a growing input because they can change, {ViewContext.Unbounded}. Partition it by a window.";
+        }
+
+        var storedRows = input.IsAppendOnly ? "the first" : "all";
         return new ViewNode($"Top {limit}{detail}", [.. input.Scope.Columns, context.NewColumn(SqlType.Bigint)], input)
         {
             Selectable = input.Selectable,
             Facts = [.. FactsOf(input, key), default],
-            Keys = [.. own, .. input.Keys.Select(unique => unique with { IsEnforced = false })],
+            Keys = [.. rankKeys, .. input.Keys.Select(unique => unique with { IsEnforced = false })],
             IsAppendOnly = false,
             Grows = Array.Exists(key, column => input.Facts[column].SlackMs is not null),
-            State = $"{(input.IsAppendOnly ? "the first" : "all")} rows of each {(closing is null ? "" : "open ")}partition",
-            Warning = context.WindowWarning("A top-N", input, key) ?? (closing is null && !input.IsAppendOnly && input.Grows
-                ? $"A top-N keeps all rows of a growing input because they can change, {ViewContext.Unbounded}. Partition it by a window."
-                : null),
-            OnNeed = column => input.Need(column < input.Width ? [column] : []),
-            Build = (topology, node) => node.IsNeeded(input.Width)
-                ? topology.Group(input, key, closing).Top(limit, order, (row, number) => (object?[])[.. row, number], ranking)
-                : topology.Group(input, key, closing).Top(limit, order, ranking).Map(row => (object?[])[.. row, null]),
+            State = DescribePartitionState(storedRows, closing),
+            Warning = warning,
+            OnNeed = input.MarkNeededIfPresent,
+            Build = (topology, node) =>
+            {
+                var partitions = topology.Group(input, key, closing);
+                var isRankNeeded = node.IsNeeded(input.Width);
+                if (isRankNeeded)
+                {
+                    return partitions.Top(limit, order, (row, number) => (object?[])[.. row, number], ranking);
+                }
+
+                return partitions.Top(limit, order, ranking).Map(row => (object?[])[.. row, null]);
+            },
         };
     }
 
@@ -60,57 +85,113 @@ internal sealed class OrderSteps(ViewContext context)
     {
         var calls = new List<Call>();
         Names.Extract(values, input.Scope, call => call.Over is not null, calls, "$W");
+        if (calls.Count == 0)
+        {
+            return input;
+        }
+
         var ranks = calls.ConvertAll(call => RankingOf(call) is null ? null : context.Ranks.NewColumn());
 
         // Only the last step may leave rows out, because the others have to see them all.
-        var top = ranks.FindIndex(rank => rank is not null && context.Ranks.LimitOf(rank) is not null);
-        var results = new int[calls.Count];
-        var scope = input.Scope;
-        var byWindow = Enumerable.Range(0, calls.Count).OrderBy(index => index == top)
-            .GroupBy(index => index == top ? "" : scope.TextOf(new Call("", []) { Over = calls[index].Over! with { Frame = null } }));
-        foreach (var same in byWindow)
+        var topIndex = ranks.FindIndex(rank => rank is not null && context.Ranks.LimitOf(rank) is not null);
+        var resultColumns = new int[calls.Count];
+        foreach (var callIndexes in GroupCallsByWindow(calls, topIndex, input.Scope))
         {
-            var indexes = same.ToList();
-            var over = calls[same.First()].Over!;
-            var detail = PlanText.List("per", over.PartitionBy, input) + PlanText.List("by", over.OrderBy.Select(by => by.Value), input);
-            (input, var key) = input.WithColumns([.. correlated, .. over.PartitionBy], context);
-            (input, var sorted) = input.WithColumns(over.OrderBy.Select(by => by.Value), context);
-            var sorts = over.OrderBy.Select((by, index) => new SortColumn(sorted[index], by.IsDescending, by.NullsFirst == true)).ToList();
-            if (indexes[0] == top)
+            var over = calls[callIndexes[0]].Over!;
+            (input, var layout) = AddPartitionAndSortColumns(input, over, correlated);
+            if (callIndexes[0] == topIndex)
             {
-                input = Top(input, key, sorts, context.Ranks.LimitOf(ranks[top]!)!.Value, RankingOf(calls[top])!.Value, detail);
-                results[top] = input.Width - 1;
+                var limit = context.Ranks.LimitOf(ranks[topIndex]!)!.Value;
+                input = Top(input, layout.Key, layout.Sorts, limit, RankingOf(calls[topIndex])!.Value, layout.Detail);
+                resultColumns[topIndex] = input.Width - 1;
                 continue;
             }
 
-            var sortedBy = over.OrderBy.Select((by, index) => by with { Value = RowSteps.NameOf(input.Scope.Columns[sorted[index]]) }).ToList();
-            var plain = new List<Call>();
-            foreach (var call in indexes.Select(index => calls[index]))
+            (input, var columns) = PlanCallsOfWindow(input, callIndexes.ConvertAll(index => calls[index]), layout);
+            foreach (var (callIndex, column) in callIndexes.Zip(columns))
             {
-                (input, var onColumns) = OnColumns(input, call);
-                plain.Add(onColumns with { Over = new Over([], sortedBy, call.Over!.Frame) });
-            }
-
-            var order = new RowOrder(sorts, context.Functions.Dialect.Compare);
-            foreach (var step in context.Dialect.PlanWindows(plain, order, input.Scope, context.Functions, context.Run).ToList())
-            {
-                var title = $"Window {string.Join(", ", step.Calls.Select(call => plain[call.Index].Name))}{detail}";
-                var uses = step.Calls.SelectMany(call => Names.ColumnsOf(plain[call.Index])).Select(input.Scope.Find).ToList();
-                foreach (var (position, call) in step.Calls.Index())
-                {
-                    results[indexes[call.Index]] = input.Width + position;
-                }
-
-                input = Over(input, title, key, sorts, uses, step);
+                resultColumns[callIndex] = column;
             }
         }
 
-        var last = input;
-        var own = last.Scope.Columns.Select((column, index) => (column, last.ColumnOf(index)));
-        var named = calls.Select((call, index) => (
-            new ScopeColumn(null, $"$W{index}", last.Scope.Columns[results[index]].Type),
-            last.ColumnOf(results[index]) with { Fact = new ColumnFact(Rank: top < 0 || top == index ? ranks[index] : null) }));
-        return calls.Count == 0 ? last : last.Select([.. own.Where((_, index) => !results.Contains(index)), .. named], last.Selectable);
+        return NameResultColumns(input, resultColumns, ranks, topIndex);
+    }
+
+    /// <summary>The indexes of calls that share PARTITION BY and ORDER BY. The top-N call comes last, alone.</summary>
+    private static IEnumerable<List<int>> GroupCallsByWindow(List<Call> calls, int topIndex, Scope scope)
+    {
+        return Enumerable.Range(0, calls.Count)
+            .OrderBy(index => index == topIndex)
+            .GroupBy(index => index == topIndex ? "" : FormatWindow(calls[index].Over!))
+            .Select(indexes => indexes.ToList());
+
+        string FormatWindow(Over over) => scope.TextOf(new Call("", []) { Over = over with { Frame = null } });
+    }
+
+    private (ViewNode Node, WindowLayout Layout) AddPartitionAndSortColumns(
+        ViewNode input, Over over, IReadOnlyList<Expression> correlated)
+    {
+        var sortValues = over.OrderBy.Select(ordering => ordering.Value);
+        var detail = PlanText.List("per", over.PartitionBy, input) + PlanText.List("by", sortValues, input);
+        var (keyed, key) = input.WithColumns([.. correlated, .. over.PartitionBy], context);
+        var (sortable, sortColumns) = keyed.WithColumns(sortValues, context);
+        var sorts = over.OrderBy.Select(
+            (ordering, index) => new SortColumn(sortColumns[index], ordering.IsDescending, ordering.NullsFirst == true));
+        return (sortable, new WindowLayout(key, [.. sorts], detail));
+    }
+
+    /// <returns>The last step, and the column of each call's result.</returns>
+    private (ViewNode Node, int[] Columns) PlanCallsOfWindow(ViewNode input, List<Call> calls, WindowLayout layout)
+    {
+        var sortReferences = layout.Sorts.ConvertAll(sort => RowSteps.NameOf(input.Scope.Columns[sort.Column]));
+        var orderBy = calls[0].Over!.OrderBy.Zip(sortReferences, (ordering, column) => ordering with { Value = column }).ToList();
+        var callsOnColumns = new List<Call>();
+        foreach (var call in calls)
+        {
+            (input, var rewritten) = OnColumns(input, call);
+            callsOnColumns.Add(rewritten with { Over = new Over([], orderBy, call.Over!.Frame) });
+        }
+
+        var order = new RowOrder(layout.Sorts, context.Functions.Dialect.Compare);
+        var steps = context.Dialect.PlanWindows(callsOnColumns, order, input.Scope, context.Functions, context.Run).ToList();
+        var resultColumns = new int[calls.Count];
+        foreach (var step in steps)
+        {
+            var stepCalls = step.Calls.Select(call => callsOnColumns[call.Index]).ToList();
+            var title = $"Window {string.Join(", ", stepCalls.Select(call => call.Name))}{layout.Detail}";
+            var uses = stepCalls.SelectMany(Names.ColumnsOf).Select(input.Scope.Find).ToList();
+            foreach (var (position, call) in step.Calls.Index())
+            {
+                resultColumns[call.Index] = input.Width + position;
+            }
+
+            input = Over(input, title, layout.Key, layout.Sorts, uses, step);
+        }
+
+        return (input, resultColumns);
+    }
+
+    /// <summary>Moves the results to the end, under the names that have replaced their calls.</summary>
+    private static ViewNode NameResultColumns(ViewNode node, int[] resultColumns, List<RankColumn?> ranks, int topIndex)
+    {
+        var items = node.Scope.Columns.Select((column, index) => (column, node.ColumnOf(index)))
+            .Where((_, index) => !resultColumns.Contains(index))
+            .ToList();
+        foreach (var (callIndex, column) in resultColumns.Index())
+        {
+            var canBeLimited = topIndex < 0 || topIndex == callIndex;
+            var fact = new ColumnFact(Rank: canBeLimited ? ranks[callIndex] : null);
+            var name = new ScopeColumn(null, $"$W{callIndex}", node.Scope.Columns[column].Type);
+            items.Add((name, node.ColumnOf(column) with { Fact = fact }));
+        }
+
+        return node.Select(items, node.Selectable);
+    }
+
+    private static string DescribePartitionState(string storedRows, Closing? closing)
+    {
+        var partition = closing is null ? "partition" : "open partition";
+        return $"{storedRows} rows of each {partition}";
     }
 
     private static Ranking? RankingOf(Call call) => call.Name switch
@@ -125,10 +206,10 @@ internal sealed class OrderSteps(ViewContext context)
     private static ColumnFact[] FactsOf(ViewNode input, int[] key) =>
         [.. input.Facts.Select((fact, column) => new ColumnFact(key.Contains(column) ? fact.SlackMs : null))];
 
-    /// <summary>Computes the arguments before, so that one that fails is null as everywhere else.</summary>
+    /// <summary>Computes the arguments in an earlier step, so that a failing argument is null, as everywhere else.</summary>
     private (ViewNode, Call) OnColumns(ViewNode input, Call call)
     {
-        Expression OnColumn(Expression value)
+        Expression PrecomputeValue(Expression value)
         {
             if (Names.ColumnsOf(value).Count == 0 && !JoinedSubquery.IsIn(value, context))
             {
@@ -139,43 +220,64 @@ internal sealed class OrderSteps(ViewContext context)
             return RowSteps.NameOf(input.Scope.Columns[columns[0]]);
         }
 
-        var plain = call with { Arguments = [.. call.Arguments.Select(OnColumn)], Filter = call.Filter is null ? null : OnColumn(call.Filter) };
-        return (input, plain);
+        var arguments = call.Arguments.Select(PrecomputeValue).ToList();
+        var filter = call.Filter is null ? null : PrecomputeValue(call.Filter);
+        return (input, call with { Arguments = arguments, Filter = filter });
     }
 
-    private ViewNode Over(ViewNode all, string title, int[] key, List<SortColumn> sorts, IEnumerable<int> uses, WindowStep step)
+    private ViewNode Over(ViewNode source, string title, int[] key, List<SortColumn> sorts, IEnumerable<int> uses, WindowStep step)
     {
-        var (input, _) = all.WithColumns(Array.Empty<RowValue>(), context);
+        var (input, _) = source.WithColumns(Array.Empty<RowValue>(), context);
         input.Need(key.Concat(sorts.Select(sort => sort.Column)).Concat(uses));
         var closing = context.ClosingOf(input, key);
-        var (time, slackMs) = sorts is [{ IsDescending: false } first, ..] && !step.ReadsAll
-            ? (first.Column, input.Facts[first.Column].SlackMs)
-            : (-1, null);
+        var timeColumn = -1;
+        long? slackMs = null;
+        if (sorts is [{ IsDescending: false } firstSort, ..] && !step.ReadsAll)
+        {
+            timeColumn = firstSort.Column;
+            slackMs = input.Facts[timeColumn].SlackMs;
+        }
+
         var trims = slackMs is not null && context.Options.Grace is not null;
         var facts = FactsOf(input, key);
         if (slackMs is not null && step.Window.Following is null)
         {
-            facts[time] = new ColumnFact(slackMs);
+            facts[timeColumn] = new ColumnFact(slackMs);
         }
 
         var window = step.Window with
         {
-            TimeMs = trims ? row => context.MillisecondsOf(row[time]) + slackMs!.Value : null,
+            TimeMs = trims ? row => context.MillisecondsOf(row[timeColumn]) + slackMs!.Value : null,
             Values = new ListCodec(context.Codec),
         };
+        var state = DescribePartitionState(trims ? "the recent" : "all", closing);
+        if (step.ReadsAll)
+        {
+            state += "; a change reads its whole partition";
+        }
+
+        string? warning = null;
+        if (input.Grows && !trims && closing is null)
+        {
+            var advice = slackMs is null ? "Order it by event time with a bounded or running frame, and set" : "Set";
+            warning = $"A window function keeps all rows of a stream, {ViewContext.Unbounded}. "
+                + $"{advice} grace_period to limit it.";
+        }
+
         return new ViewNode(title, [.. input.Scope.Columns, .. step.Calls.Select(call => context.NewColumn(call.Type))], input)
         {
             Selectable = input.Selectable,
             Facts = [.. facts, .. new ColumnFact[step.Calls.Count]],
             Keys = [.. input.Keys.Select(unique => unique with { IsEnforced = false })],
             IsAppendOnly = false,
-            State = $"{(trims ? "the recent" : "all")} rows of each {(closing is null ? "" : "open ")}partition"
-                + (step.ReadsAll ? "; a change reads its whole partition" : ""),
-            Warning = !input.Grows || trims || closing is not null ? null
-                : $"A window function keeps all rows of a stream, {ViewContext.Unbounded}. "
-                    + (slackMs is null ? "Order it by event time with a bounded or running frame, and set" : "Set") + " grace_period to limit it.",
-            OnNeed = column => input.Need(column < input.Width ? [column] : []),
+            State = state,
+            Warning = warning,
+            OnNeed = input.MarkNeededIfPresent,
             Build = (topology, _) => topology.Group(input, key, closing).Over(window, (row, value) => (object?[])[.. row, .. step.ResultsOf(value)]),
         };
     }
+
+    /// <summary>The columns by which a window is partitioned and sorted.</summary>
+    /// <param name="Detail">Describes them in EXPLAIN.</param>
+    private sealed record WindowLayout(int[] Key, List<SortColumn> Sorts, string Detail);
 }

@@ -13,59 +13,101 @@ internal static class OuterJoins
         var keepsRight = kind is "RIGHT" or "OUTER";
         var lateral = right.IsConstant && keepsRight ? null : right.Lateral;
         List<ScopeColumn> selectable = [.. left.Selectable, .. right.Selectable];
-        return new FromPart(new Scope([.. left.Scope.Columns, .. right.Scope.Columns]), selectable, conditions =>
+        return new FromPart(new Scope([.. left.Scope.Columns, .. right.Scope.Columns]), selectable, PlanJoin);
+
+        ViewNode PlanJoin(List<Expression> where)
         {
-            // WHERE cannot filter a side whose missing rows become nulls, and ON cannot filter a side whose rows are all kept.
-            List<Expression> Of(FromPart side, bool isKept, bool isPadded) =>
-                [.. isPadded ? [] : conditions.FindAll(side.Decides), .. isKept ? [] : on.FindAll(side.Decides)];
-            var ofLeft = Of(left, keepsLeft, keepsRight);
-            var ofRight = lateral is null ? Of(right, keepsRight, keepsLeft) : [];
-            List<Expression> Rest(List<Expression> all) =>
-                all.FindAll(condition => !ofLeft.Concat(ofRight).Contains(condition, ReferenceEqualityComparer.Instance));
-            var rows = lateral is null
-                ? new JoinStep(left.Plan(ofLeft), right.Plan(ofRight), Rest(on), keepsLeft, keepsRight, context).Pairs(selectable)
-                : lateral.Join(left.Plan(ofLeft), Rest(on), keepsLeft);
-            return rows.Renamed(rows.Scope.Columns, selectable).Where(Rest(conditions), context);
-        });
+            var leftFilters = FindFilters(left, where, isKept: keepsLeft, isPadded: keepsRight);
+            var rightFilters = lateral is null ? FindFilters(right, where, isKept: keepsRight, isPadded: keepsLeft) : [];
+            bool IsNotPushedDown(Expression condition) =>
+                !leftFilters.Concat(rightFilters).Contains(condition, ReferenceEqualityComparer.Instance);
+
+            var leftRows = left.Plan(leftFilters);
+            ViewNode rows;
+            if (lateral is null)
+            {
+                var rightRows = right.Plan(rightFilters);
+                var join = new JoinStep(leftRows, rightRows, on.FindAll(IsNotPushedDown), keepsLeft, keepsRight, context);
+                rows = join.Pairs(selectable);
+            }
+            else
+            {
+                rows = lateral.Join(leftRows, on.FindAll(IsNotPushedDown), keepsLeft);
+            }
+
+            return rows.Renamed(rows.Scope.Columns, selectable).Where(where.FindAll(IsNotPushedDown), context);
+        }
+
+        // WHERE cannot filter a side whose missing rows become nulls, and ON cannot filter a side whose rows are all kept.
+        List<Expression> FindFilters(FromPart side, List<Expression> where, bool isKept, bool isPadded)
+        {
+            var filters = new List<Expression>();
+            if (!isPadded)
+            {
+                filters.AddRange(where.FindAll(side.Decides));
+            }
+
+            if (!isKept)
+            {
+                filters.AddRange(on.FindAll(side.Decides));
+            }
+
+            return filters;
+        }
     }
 
     /// <summary>A join with USING or NATURAL. Each pair of equal columns becomes one, which a star shows first.</summary>
     public static FromPart Using(FromPart left, FromPart right, JoinClause clause, ViewContext context)
     {
-        static IEnumerable<string> NamesOf(FromPart side) => side.Selectable.Select(column => column.Name);
-        static ScopeColumn Find(FromPart side, string name) => side.Selectable.Single(column => column.Name == name);
-        (SqlType Type, Compiled[] Values) Unify(Compiled first, Compiled second) =>
-            context.Functions.Dialect.Unify(first, second, "JOIN/USING")!.Value;
         var source = context.NewColumn(SqlType.Boolean).Name;
-        var pairs = (clause.IsNatural ? NamesOf(left).Intersect(NamesOf(right)) : clause.Using)
-            .Select(name => (Left: Find(left, name), Right: Find(right, name)))
-            .ToList();
-        var merged = pairs.ConvertAll(pair =>
-            new ScopeColumn(source, pair.Left.Name, Unify(new(pair.Left.Type, _ => null), new(pair.Right.Type, _ => null)).Type));
-        bool IsPaired(ScopeColumn column) => pairs.Exists(pair => pair.Left == column || pair.Right == column);
-        ScopeColumn Shown(ScopeColumn column) => IsPaired(column) ? column with { NeedsSource = true } : column;
+        var names = clause.IsNatural ? GetColumnNames(left).Intersect(GetColumnNames(right)) : clause.Using;
+        var pairs = names.Select(name => (Left: FindColumn(left, name), Right: FindColumn(right, name))).ToList();
+        var merged = pairs.ConvertAll(
+            pair => new ScopeColumn(source, pair.Left.Name, GetCommonType(pair.Left, pair.Right, context)));
         var on = pairs.ConvertAll<Expression>(pair => new Binary("=", RowSteps.NameOf(pair.Left), RowSteps.NameOf(pair.Right)));
         var join = Of(left, right, clause.Kind, on, context);
         List<ScopeColumn> selectable = [.. merged, .. join.Selectable.Where(column => !IsPaired(column))];
-        return new FromPart(new Scope([.. join.Scope.Columns.Select(Shown), .. merged]), selectable, conditions =>
+        return new FromPart(new Scope([.. join.Scope.Columns.Select(RequireQualifier), .. merged]), selectable, PlanJoin);
+
+        ViewNode PlanJoin(List<Expression> conditions)
         {
             var rows = join.Plan(conditions.FindAll(join.Decides));
-            var values = pairs.Select(pair =>
-            {
-                var first = context.Compile(RowSteps.NameOf(pair.Left), rows);
-                var second = context.Compile(RowSteps.NameOf(pair.Right), rows);
-                var (type, both) = Unify(first.Compiled, second.Compiled);
-                return clause.Kind switch
-                {
-                    "OUTER" => new RowValue(
-                        new Compiled(type, row => both[0].Evaluate(row) ?? both[1].Evaluate(row)), [.. first.Uses, .. second.Uses]),
-                    "RIGHT" => second.As(both[1]),
-                    _ => first.As(both[0]),
-                };
-            });
-            var own = rows.Scope.Columns.Select((column, index) => (Shown(column), rows.ColumnOf(index)));
-            return rows.Select([.. merged.Zip(values), .. own], selectable)
+            var mergedValues = pairs.Select(pair => MergeValues(pair.Left, pair.Right, rows, clause.Kind, context));
+            var originals = rows.Scope.Columns.Select((column, index) => (RequireQualifier(column), rows.ColumnOf(index)));
+            return rows.Select([.. merged.Zip(mergedValues), .. originals], selectable)
                 .Where(conditions.Where(condition => !join.Decides(condition)), context);
-        });
+        }
+
+        bool IsPaired(ScopeColumn column) => pairs.Exists(pair => pair.Left == column || pair.Right == column);
+
+        // An unqualified name now means the merged column.
+        ScopeColumn RequireQualifier(ScopeColumn column) => IsPaired(column) ? column with { NeedsSource = true } : column;
+    }
+
+    private static IEnumerable<string> GetColumnNames(FromPart side) => side.Selectable.Select(column => column.Name);
+
+    private static ScopeColumn FindColumn(FromPart side, string name) => side.Selectable.Single(column => column.Name == name);
+
+    private static (SqlType Type, Compiled[] Values) UnifyTypes(Compiled left, Compiled right, ViewContext context) =>
+        context.Functions.Dialect.Unify(left, right, "JOIN/USING")!.Value;
+
+    private static SqlType GetCommonType(ScopeColumn left, ScopeColumn right, ViewContext context) =>
+        UnifyTypes(new Compiled(left.Type, _ => null), new Compiled(right.Type, _ => null), context).Type;
+
+    private static RowValue MergeValues(ScopeColumn left, ScopeColumn right, ViewNode rows, string kind, ViewContext context)
+    {
+        var leftValue = context.Compile(RowSteps.NameOf(left), rows);
+        var rightValue = context.Compile(RowSteps.NameOf(right), rows);
+        var (type, casts) = UnifyTypes(leftValue.Compiled, rightValue.Compiled, context);
+        switch (kind)
+        {
+            case "OUTER":
+                var coalesced = new Compiled(type, row => casts[0].Evaluate(row) ?? casts[1].Evaluate(row));
+                return new RowValue(coalesced, [.. leftValue.Uses, .. rightValue.Uses]);
+            case "RIGHT":
+                return rightValue.As(casts[1]);
+            default:
+                return leftValue.As(casts[0]);
+        }
     }
 }

@@ -23,29 +23,39 @@ internal static class PlanText
     }
 
     /// <returns>Such as " by a, b"; empty for no expressions.</returns>
-    public static string List(string word, IEnumerable<Expression> expressions, ViewNode node) =>
-        expressions.Select(expression => Of(expression, node)).ToList() is { Count: > 0 } texts ? $" {word} {string.Join(", ", texts)}" : "";
+    public static string List(string word, IEnumerable<Expression> expressions, ViewNode node)
+    {
+        var texts = expressions.Select(expression => Of(expression, node)).ToList();
+        return texts.Count > 0 ? $" {word} {string.Join(", ", texts)}" : "";
+    }
 
     /// <summary>A line for each step, indented below the step that reads it.</summary>
     public static List<string> Lines(ViewNode root)
     {
         var lines = new List<string>();
         var seen = new HashSet<ViewNode>();
-        Add(root, 0);
+        AddLines(root, 0);
         return lines;
 
-        void Add(ViewNode node, int depth)
+        void AddLines(ViewNode node, int depth)
         {
-            var isNew = node.Title is null || seen.Add(node);
             if (node.Title is not null)
             {
-                var note = !isNew ? " (shared with the step above)" : node.State is null ? "" : $" [state: {node.State}]";
-                lines.Add($"{new string(' ', 2 * depth)}{node.Title}{note}");
+                var line = new string(' ', 2 * depth) + node.Title;
+                var isFirstVisit = seen.Add(node);
+                if (!isFirstVisit)
+                {
+                    lines.Add($"{line} (shared with the step above)");
+                    return;
+                }
+
+                lines.Add(node.State is null ? line : $"{line} [state: {node.State}]");
+                depth++;
             }
 
-            foreach (var input in isNew ? node.Inputs : [])
+            foreach (var input in node.Inputs)
             {
-                Add(input, node.Title is null ? depth : depth + 1);
+                AddLines(input, depth);
             }
         }
     }
@@ -54,12 +64,20 @@ internal static class PlanText
     {
         var warnings = new List<string>();
         var seen = new HashSet<ViewNode> { root };
-        for (var waiting = new Stack<ViewNode>([root]); waiting.TryPop(out var node);)
+        var pending = new Stack<ViewNode>([root]);
+        while (pending.TryPop(out var node))
         {
-            warnings.AddRange(node.Warning is { } warning && !warnings.Contains(warning) ? [warning] : []);
-            foreach (var input in node.Inputs.Where(seen.Add))
+            if (node.Warning is { } warning && !warnings.Contains(warning))
             {
-                waiting.Push(input);
+                warnings.Add(warning);
+            }
+
+            foreach (var input in node.Inputs)
+            {
+                if (seen.Add(input))
+                {
+                    pending.Push(input);
+                }
             }
         }
 

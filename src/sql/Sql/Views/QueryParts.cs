@@ -8,13 +8,14 @@ internal static class QueryParts
     /// <summary>All its queries, sources and expressions.</summary>
     public static IEnumerable<object> Of(object root)
     {
-        for (var waiting = new Stack<object>([root]); waiting.TryPop(out var part);)
+        var pending = new Stack<object>([root]);
+        while (pending.TryPop(out var part))
         {
             StatementBudget.Step();
             yield return part;
             foreach (var inner in PartsOf(part).OfType<object>())
             {
-                waiting.Push(inner);
+                pending.Push(inner);
             }
         }
     }
@@ -27,12 +28,19 @@ internal static class QueryParts
     {
         QueryExpression query =>
         [
-            .. query.With.Select(named => named.Query), .. query.Branches.Select(branch => (object?)branch.Select ?? branch.Nested),
-            .. query.OrderBy.Select(ordering => ordering.Value), query.LimitValue, query.OffsetValue,
+            .. query.With.Select(named => named.Query),
+            .. query.Branches.Select(branch => (object?)branch.Select ?? branch.Nested),
+            .. query.OrderBy.Select(ordering => ordering.Value),
+            query.LimitValue,
+            query.OffsetValue,
         ],
         Query select =>
         [
-            .. select.Items.Select(item => item.Value), new JoinedSources(select.From, select.Joins), select.Where, .. select.GroupBy, select.Having,
+            .. select.Items.Select(item => item.Value),
+            new JoinedSources(select.From, select.Joins),
+            select.Where,
+            .. select.GroupBy,
+            select.Having,
             .. select.DistinctOn,
         ],
         JoinedSources joined => [joined.From, .. joined.Joins.SelectMany(join => new object[] { join.Source, join.On })],

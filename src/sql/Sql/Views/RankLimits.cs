@@ -16,7 +16,7 @@ internal sealed class NamedView(Func<ViewNode> plan)
 }
 
 /// <summary>Finds the rankings of which an outer WHERE wants only the first rows.</summary>
-/// <remarks>A query is planned twice: the first pass meets the conditions, and the second plans these rankings as top-N steps.</remarks>
+/// <remarks>A query is planned twice: the first pass collects the conditions, and the second plans these rankings as top-N steps.</remarks>
 internal sealed class RankLimits
 {
     private readonly List<(RankColumn Column, long Limit)> _found = [];
@@ -31,25 +31,27 @@ internal sealed class RankLimits
     /// <returns>Whether the ranking's limit makes the condition true for all rows.</returns>
     public bool Absorb(Expression condition, ViewNode node)
     {
-        if (RangeOf(condition) is not var (reference, low, high) || node.Facts[node.Scope.Find(reference)].Rank is not { } column)
+        if (RangeOf(condition) is not { } range || node.Facts[node.Scope.Find(range.Column)].Rank is not { } column)
         {
             return false;
         }
 
-        _found.Add((column, Math.Max(0, high)));
-        return low <= 1 && LimitOf(column) <= high;
+        _found.Add((column, Math.Max(0, range.High)));
+        return range.Low <= 1 && LimitOf(column) is { } limit && limit <= range.High;
     }
 
     /// <summary>Ends the first pass. A named query with several readers keeps all its rows.</summary>
     /// <returns>Whether there are limits.</returns>
     public bool Settle()
     {
-        _limits = _found.Where(found => found.Column.Through.All(named => named.Uses == 1))
-            .GroupBy(found => found.Column.Number).ToDictionary(same => same.Key, same => same.Min(found => found.Limit));
+        var withSingleReader = _found.Where(candidate => candidate.Column.Through.All(view => view.Uses == 1));
+        _limits = withSingleReader.GroupBy(candidate => candidate.Column.Number)
+            .ToDictionary(ranking => ranking.Key, ranking => ranking.Min(candidate => candidate.Limit));
         _rankings = 0;
         return _limits.Count > 0;
     }
 
+    /// <returns>The inclusive bounds. Low is the largest long if the condition has to be evaluated despite the limit.</returns>
     private static (ColumnReference Column, long Low, long High)? RangeOf(Expression condition) => condition switch
     {
         Binary { Operator: "<=", Left: ColumnReference column } test when NumberOf(test.Right) is { } high => (column, 1, high),

@@ -22,7 +22,13 @@ internal sealed class RowAggregator(int[] key, RunningCall[] calls, int marker, 
 
     public override GroupCells Add(GroupCells state, object?[] row, long count, GroupValues values)
     {
-        for (var i = 0; i < calls.Length && (marker < 0 || row[marker] is not null); i++)
+        var isEmptyGroupMarker = marker >= 0 && row[marker] is null;
+        if (isEmptyGroupMarker)
+        {
+            return state;
+        }
+
+        for (var i = 0; i < calls.Length; i++)
         {
             var (function, compiled, filter) = calls[i];
             if (filter is null || RowValue.Evaluate(filter, row) is true)
@@ -90,7 +96,8 @@ internal sealed class RowAggregator(int[] key, RunningCall[] calls, int marker, 
         {
             cell.Count = ValueCodec.ReadNumber(ref bytes);
             var low = (ulong)ValueCodec.ReadNumber(ref bytes);
-            cell.Sum = new Int128((ulong)ValueCodec.ReadNumber(ref bytes), low);
+            var high = (ulong)ValueCodec.ReadNumber(ref bytes);
+            cell.Sum = new Int128(high, low);
             cell.Value = codec.Read(ref bytes);
         }
 

@@ -17,50 +17,56 @@ internal static class RowSteps
     {
         var columns = items.Select(item => item.Column).ToList();
         var values = items.Select(item => item.Value).ToArray();
-        int PlaceOf(int column) => Array.FindIndex(values, value => value.Column == column);
+        int FindOutputIndex(int column) => Array.FindIndex(values, value => value.Column == column);
+        var preservedKeys = input.Keys
+            .Select(key => key with { Columns = Array.ConvertAll(key.Columns, FindOutputIndex) })
+            .Where(key => !key.Columns.Contains(-1));
+        var untypedValues = values.Index().Where(value => value.Item.Compiled.IsUntyped);
         return new ViewNode(null, columns, input)
         {
             Selectable = selectable ?? columns,
             Facts = Array.ConvertAll(values, value => value.Fact),
-            Keys =
-            [
-                .. input.Keys
-                    .Select(key => key with { Columns = Array.ConvertAll(key.Columns, PlaceOf) })
-                    .Where(key => !key.Columns.Contains(-1)),
-            ],
-            Untyped = values.Index().Where(value => value.Item.Compiled.IsUntyped).ToDictionary(value => value.Index, value => value.Item.Compiled),
+            Keys = [.. preservedKeys],
+            Untyped = untypedValues.ToDictionary(value => value.Index, value => value.Item.Compiled),
             OnNeed = column => input.Need(values[column].Uses),
-            Build = (topology, node) => node.NeededColumns is var needed && Array.TrueForAll(needed, column => values[column].Column == column)
-                && node.Width == input.Width
-                ? topology.Of(input)
-                : topology.Of(input).Map(row => Compute(values, needed, row)),
+            Build = (topology, node) =>
+            {
+                var needed = node.NeededColumns;
+                var isIdentity = node.Width == input.Width && Array.TrueForAll(needed, column => values[column].Column == column);
+                var rows = topology.Of(input);
+                return isIdentity ? rows : rows.Map(row => Compute(values, needed, row));
+            },
         };
     }
 
-    /// <summary>Makes columns of values. Those that are no columns yet are added behind the others.</summary>
+    /// <summary>Returns the column of each value. Values that are not columns yet are appended as new columns.</summary>
     public static (ViewNode Node, int[] Columns) WithColumns(this ViewNode input, IEnumerable<RowValue> values, ViewContext context)
     {
         var items = input.Scope.Columns.Select((column, index) => (column, input.ColumnOf(index))).ToList();
         var columns = new List<int>();
         foreach (var value in values)
         {
-            columns.Add(value.Column >= 0 ? value.Column : items.Count);
-            if (value.Column < 0)
+            if (value.Column >= 0)
             {
+                columns.Add(value.Column);
+            }
+            else
+            {
+                columns.Add(items.Count);
                 items.Add((context.NewColumn(value.Type), value));
             }
         }
 
-        // Always a step of its own, so that a step with state behind it stores only the columns that it needs itself.
+        // Always a separate step, so that a stateful step after it stores only the columns that it needs itself.
         return (input.Select(items, input.Selectable), [.. columns]);
     }
 
     /// <summary>As above, for expressions, which may have subqueries.</summary>
     public static (ViewNode Node, int[] Columns) WithColumns(this ViewNode input, IEnumerable<Expression> expressions, ViewContext context)
     {
-        var all = expressions.ToList();
-        var joined = JoinedSubquery.Join(input, all, context);
-        return joined.WithColumns(all.ConvertAll(expression => context.Compile(expression, joined)), context);
+        var rewritten = expressions.ToList();
+        var joined = JoinedSubquery.Join(input, rewritten, context);
+        return joined.WithColumns(rewritten.ConvertAll(expression => context.Compile(expression, joined)), context);
     }
 
     public static ViewNode Where(this ViewNode input, IEnumerable<Expression> conditions, ViewContext context)
@@ -93,7 +99,7 @@ internal static class RowSteps
         };
     }
 
-    /// <summary>Repeats each row with each of some lists of further values.</summary>
+    /// <summary>Emits each row once for each list of values that <paramref name="expand"/> returns, with those values appended.</summary>
     /// <param name="uses">The columns that <paramref name="expand"/> reads.</param>
     public static ViewNode Expand(
         this ViewNode input, string title, IReadOnlyList<(ScopeColumn Column, ColumnFact Fact)> added, IEnumerable<int> uses,
@@ -104,7 +110,7 @@ internal static class RowSteps
         {
             Selectable = input.Selectable,
             Facts = [.. input.Facts, .. added.Select(column => column.Fact)],
-            OnNeed = column => input.Need(column < input.Width ? [column] : []),
+            OnNeed = input.MarkNeededIfPresent,
             Build = (topology, _) => topology.Of(input).FlatMap(row => expand(row).Select(more => (object?[])[.. row, .. more])),
         };
     }

@@ -13,7 +13,7 @@ internal struct AggregateCell
 }
 
 /// <summary>What an aggregate function needs to know about its place in a view.</summary>
-/// <param name="Multiset">Its own number for <see cref="GroupValues"/>; the next one is its own too.</param>
+/// <param name="Multiset">The first of the two consecutive multiset numbers that it owns in <see cref="GroupValues"/>.</param>
 internal sealed record AggregateSlot(int Multiset, bool IsAppendOnly, ValueCodec Codec, Comparison<object> Compare, Run Run);
 
 /// <summary>An aggregate function whose result follows rows that are added and removed.</summary>
@@ -22,7 +22,7 @@ internal abstract class RunningAggregate
     /// <summary>Whether it stores the values of its rows.</summary>
     public virtual bool KeepsValues => false;
 
-    /// <summary>Whether a change costs as much as its group has values.</summary>
+    /// <summary>Whether each change reads all values of its group.</summary>
     public virtual bool ReadsAll => false;
 
     /// <param name="arguments">The function may keep the array.</param>
@@ -35,8 +35,13 @@ internal abstract class RunningAggregate
 /// <summary>Counts the rows without a null argument.</summary>
 internal sealed class RunningCount : RunningAggregate
 {
-    public override void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values) =>
-        cell.Count += arguments is [null] ? 0 : count;
+    public override void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values)
+    {
+        if (arguments is not [null])
+        {
+            cell.Count += count;
+        }
+    }
 
     public override object? Result(in AggregateCell cell, GroupValues? values) => cell.Count;
 }
@@ -49,7 +54,8 @@ internal sealed class RunningIntegerSum(Func<Int128, long, object?> finish) : Ru
     {
         if (arguments[0] is { } value)
         {
-            cell.Sum += (Int128)(value is int small ? small : (long)value) * count;
+            var number = value is int integer ? integer : (long)value;
+            cell.Sum += (Int128)number * count;
             cell.Count += count;
         }
     }
@@ -83,11 +89,19 @@ internal sealed class RunningExtreme(int sign, AggregateSlot slot) : RunningAggr
         }
     }
 
-    public override object? Result(in AggregateCell cell, GroupValues? values) =>
-        slot.IsAppendOnly ? cell.Value : values?.Sorted(slot.Multiset, _format, _order).Ascending.FirstOrDefault().Row?[0];
+    public override object? Result(in AggregateCell cell, GroupValues? values)
+    {
+        if (slot.IsAppendOnly)
+        {
+            return cell.Value;
+        }
+
+        var firstRow = values?.Sorted(slot.Multiset, _format, _order).Ascending.FirstOrDefault().Row;
+        return firstRow?[0];
+    }
 }
 
-/// <summary>Gives each different value to a function once.</summary>
+/// <summary>Passes each distinct value to a function once.</summary>
 internal sealed class RunningDistinct(RunningAggregate function, int width, AggregateSlot slot) : RunningAggregate
 {
     private readonly KeyCodec _format = new(slot.Codec);
@@ -97,7 +111,13 @@ internal sealed class RunningDistinct(RunningAggregate function, int width, Aggr
 
     public override void Add(ref AggregateCell cell, object?[] arguments, long count, GroupValues values)
     {
-        if (arguments is not [null] && values.AddDistinct(slot.Multiset + 1, new RowKey(arguments, _columns), _format, count))
+        if (arguments is [null])
+        {
+            return;
+        }
+
+        var changesDistinctValues = values.AddDistinct(slot.Multiset + 1, new RowKey(arguments, _columns), _format, count);
+        if (changesDistinctValues)
         {
             function.Add(ref cell, arguments, Math.Sign(count), values);
         }
@@ -106,7 +126,7 @@ internal sealed class RunningDistinct(RunningAggregate function, int width, Aggr
     public override object? Result(in AggregateCell cell, GroupValues? values) => function.Result(cell, values);
 }
 
-/// <summary>Any function: it keeps the arguments of all rows, and computes the result from them as a query that is asked once does.</summary>
+/// <summary>The fallback for any function: keeps the arguments of all rows, and recomputes the result as a pull query does.</summary>
 internal sealed class RecomputedAggregate(Aggregation aggregation, AggregateSlot slot) : RunningAggregate
 {
     private static readonly Comparer<object?[]> ByBytes = Comparer<object?[]>.Create(static (_, _) => 0);
@@ -122,13 +142,13 @@ internal sealed class RecomputedAggregate(Aggregation aggregation, AggregateSlot
 
     public override object? Result(in AggregateCell cell, GroupValues? values)
     {
-        using var held = slot.Run.Hold();
+        using var reservation = slot.Run.Hold();
         var state = aggregation.Begin();
         foreach (var (arguments, count) in values?.Sorted(slot.Multiset, _format, ByBytes).Ascending ?? [])
         {
             for (var copy = 0; copy < count; copy++)
             {
-                state.Add(arguments, held);
+                state.Add(arguments, reservation);
             }
         }
 
@@ -173,9 +193,13 @@ internal sealed class RunningFunction(Aggregate function, ValueCodec codec) : Ru
             state = count > 0 ? function.Add(state, arguments) : function.Remove!(state, arguments);
         }
 
-        (cell.Value, cell.Count) = (state, cell.Count + count);
+        cell.Value = state;
+        cell.Count += count;
     }
 
-    public override object? Result(in AggregateCell cell, GroupValues? values) =>
-        function.Finish(codec.Copy(cell.Count == 0 ? function.Initial : cell.Value));
+    public override object? Result(in AggregateCell cell, GroupValues? values)
+    {
+        var state = cell.Count == 0 ? function.Initial : cell.Value;
+        return function.Finish(codec.Copy(state));
+    }
 }

@@ -28,8 +28,7 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         var sorts = ending.OrderBy.Select(results.Sort).ToList();
         var distinctOn = query.DistinctOn.Select(value => results.Sort(new Ordering(value, IsDescending: false, NullsFirst: false)).Column).ToList();
         var carried = correlation?.Carried ?? [];
-        if (correlation is { IsByEquality: false } && (results.IsGrouped || ending.PicksRows || distinctOn.Count > 0 || query.IsDistinct
-            || results.All.SelectMany(expression => expression.All).Any(part => part is Call { Over: not null })))
+        if (correlation is { IsByEquality: false } && GroupsRanksOrLimits(query, results, ending))
         {
             throw ViewContext.Unsupported(
                 "a subquery that compares with the outer row by other than =, and groups, ranks or limits its rows", "Write it as a join.");
@@ -40,22 +39,52 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         rows = _orders.Windows(rows, values, values[^carried.Count..]);
         rows = Sets(rows, values);
         rows = JoinedSubquery.Join(rows, values, context);
-        var count = results.Items.Count;
+
+        var resultCount = results.Items.Count;
         var computed = rows;
         var compiled = values.ConvertAll(value => context.Compile(value, computed));
-        List<ScopeColumn> shown = [.. results.Items.Select((item, index) => new ScopeColumn(null, item.Name, compiled[index].Type))];
+        List<ScopeColumn> visible = [.. results.Items.Select((item, index) => new ScopeColumn(null, item.Name, compiled[index].Type))];
         List<ScopeColumn> hidden = [.. carried.Select(value => value.Column)];
-        var extra = compiled.Skip(count).Take(results.Extra.Count).Select(value => context.NewColumn(value.Type));
-        rows = rows.Select([.. shown.Concat(extra).Concat(hidden).Zip(compiled)], shown);
+        var extra = compiled.Skip(resultCount).Take(results.Extra.Count).Select(value => context.NewColumn(value.Type));
+        rows = rows.Select([.. visible.Concat(extra).Concat(hidden).Zip(compiled)], visible);
 
-        int[] outer = [.. Enumerable.Range(values.Count - hidden.Count, hidden.Count)];
-        var picked = query.IsDistinct ? _orders.First(rows, [.. Enumerable.Range(0, count), .. outer], "Distinct") : rows;
-        picked = distinctOn.Count == 0 ? picked
-            : _orders.Top(picked, [.. outer, .. distinctOn], sorts, 1, Ranking.RowNumber, PlanText.List("per", query.DistinctOn, input));
-        picked = ending.PicksRows ? Limit(picked, outer, sorts, ending, PlanText.List("by", ending.OrderBy.Select(by => by.Value), input)) : picked;
-        return picked.Width == count + hidden.Count
-            ? picked
-            : picked.Select([.. shown.Concat(hidden).Zip(Enumerable.Range(0, count).Concat(outer).Select(picked.ColumnOf))], shown);
+        int[] correlationKey = [.. Enumerable.Range(values.Count - hidden.Count, hidden.Count)];
+        int[] outputColumns = [.. Enumerable.Range(0, resultCount), .. correlationKey];
+        if (query.IsDistinct)
+        {
+            rows = _orders.First(rows, outputColumns, "Distinct");
+        }
+
+        if (distinctOn.Count > 0)
+        {
+            var detail = PlanText.List("per", query.DistinctOn, input);
+            rows = _orders.Top(rows, [.. correlationKey, .. distinctOn], sorts, limit: 1, Ranking.RowNumber, detail);
+        }
+
+        if (ending.PicksRows)
+        {
+            var detail = PlanText.List("by", ending.OrderBy.Select(ordering => ordering.Value), input);
+            rows = Limit(rows, correlationKey, sorts, ending, detail);
+        }
+
+        if (rows.Width == outputColumns.Length)
+        {
+            return rows;
+        }
+
+        // Drop the columns that were added for sorting and ranking.
+        return rows.Select([.. visible.Concat(hidden).Zip(outputColumns.Select(rows.ColumnOf))], visible);
+    }
+
+    private static bool GroupsRanksOrLimits(Query query, Results results, Ending ending)
+    {
+        var hasDistinct = query.IsDistinct || query.DistinctOn.Count > 0;
+        if (results.IsGrouped || ending.PicksRows || hasDistinct)
+        {
+            return true;
+        }
+
+        return results.All.SelectMany(expression => expression.All).Any(part => part is Call { Over: not null });
     }
 
     /// <param name="values">Are rewritten to expressions over the groups.</param>
@@ -65,12 +94,15 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         var isCorrelated = correlation is { Arguments.Count: > 0 };
         var isGlobal = isCorrelated && query.GroupBy.Count == 0;
         var mayHaveNoRow = results.Having is not null || ending.Offset > 0 || ending.Limit == 0;
-        if ((isCorrelated && query.GroupingSets is not null) || (isGlobal && mayHaveNoRow))
+        var hasCorrelatedSets = isCorrelated && query.GroupingSets is not null;
+        var mayLoseGlobalRow = isGlobal && mayHaveNoRow;
+        if (hasCorrelatedSets || mayLoseGlobalRow)
         {
             throw ViewContext.Unsupported("grouping sets, or HAVING without GROUP BY, in a subquery that names the outer row", "Write it as a join.");
         }
 
-        var determined = context.Functions.Dialect.Rules.HasStandardGroups && query.GroupingSets is null ? results.DeterminedByKeys() : [];
+        var allowsDeterminedColumns = context.Functions.Dialect.Rules.HasStandardGroups && query.GroupingSets is null;
+        var determined = allowsDeterminedColumns ? results.DeterminedByKeys() : [];
         var step = new GroupStep(input, [.. results.Groups, .. determined, .. carried], [.. results.All], query, context);
         for (var i = 0; i < values.Count; i++)
         {
@@ -79,12 +111,17 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
 
         if (isGlobal)
         {
-            var none = step.RowOfNone;
+            var emptyGroupRow = step.RowOfNone;
             var items = values.Take(results.Items.Count).Select(value => context.Compile(value, step.Node).Compiled);
-            correlation!.Default = [.. items.Select(item => RowValue.Evaluate(item, none))];
+            correlation!.Default = [.. items.Select(item => RowValue.Evaluate(item, emptyGroupRow))];
         }
 
-        return step.Node.Where(results.Having is { } having ? Names.PartsOf(step.Rewrite(having)) : [], context);
+        if (results.Having is not { } having)
+        {
+            return step.Node;
+        }
+
+        return step.Node.Where(Names.PartsOf(step.Rewrite(having)), context);
     }
 
     /// <summary>Adds a column for each function that returns rows. A row is repeated for the longest of its sets.</summary>
@@ -93,50 +130,72 @@ internal sealed class SelectStep(FromStep from, Correlation? correlation, ViewCo
         var functions = context.Functions;
         if (!functions.Dialect.Rules.HasOwnFunctions)
         {
-            List<ResultItem> Items() => values.ConvertAll(value => new ResultItem("", value));
-            if (!TableCalls.IsIn(Items(), functions))
-            {
-                return input;
-            }
-
-            input = JoinedSubquery.Join(input, values, context);
-            var table = new TableCalls(Items(), input.Scope, functions);
-            var uses = values.SelectMany(Names.ColumnsOf).Select(input.Scope.Find).ToList();
-            values.Clear();
-            values.AddRange(table.Items.Select(item => item.Value));
-            return input.Expand(
-                "Expand sets",
-                [.. table.Scope.Columns.Skip(input.Width).Select(column => (column, default(ColumnFact)))],
-                uses,
-                row => table.Expand(row, RowProblems.Report).Select(expanded => expanded[input.Width..]));
+            return ExpandTableFunctions(input, values);
         }
 
         var calls = new List<Call>();
         Names.Extract(values, input.Scope, context.Dialect.IsSet, calls, "$T");
+        if (calls.Count == 0)
+        {
+            return input;
+        }
+
         List<Expression> joined = [.. calls];
         input = JoinedSubquery.Join(input, joined, context);
         calls = [.. joined.Cast<Call>()];
         var sets = calls.ConvertAll(call => context.Dialect.CompileSet(call, input.Scope, functions));
         var lists = sets.ConvertAll(set => set with { Evaluate = row => ((IEnumerable<object?>?)set.Evaluate(row))?.ToList() });
-        return calls.Count == 0 ? input : input.Expand(
+        var columns = calls.Select((call, index) => (new ScopeColumn(null, $"$T{index}", sets[index].Type!), GetFact(call)));
+        return input.Expand(
             $"Expand {string.Join(", ", calls.Select(call => call.Name))}",
-            [.. calls.Select((call, index) => (new ScopeColumn(null, $"$T{index}", sets[index].Type!), calls.Count == 1 ? FactOf(call) : default))],
+            [.. columns],
             calls.SelectMany(Names.ColumnsOf).Select(input.Scope.Find),
             row => SideBySide(lists.ConvertAll(list => (List<object?>?)RowValue.Evaluate(list, row) ?? [])));
 
-        ColumnFact FactOf(Call call) => context.Dialect.FindShift(call, input.Scope) is var (time, earlierMs)
-            ? new ColumnFact(context.Shifted(context.Compile(time, input).Fact.SlackMs, earlierMs))
-            : default;
+        ColumnFact GetFact(Call call)
+        {
+            if (calls.Count != 1 || context.Dialect.FindShift(call, input.Scope) is not { } shift)
+            {
+                return default;
+            }
+
+            var slackMs = context.Compile(shift.Time, input).Fact.SlackMs;
+            return new ColumnFact(context.Shifted(slackMs, shift.EarlierMs));
+        }
     }
 
-    private static IEnumerable<object?[]> SideBySide(List<List<object?>> sets) =>
-        Enumerable.Range(0, sets.Max(set => set.Count)).Select(index => sets.Select(set => index < set.Count ? set[index] : null).ToArray());
+    /// <summary>Expands the table functions of ksqlDB's dialect.</summary>
+    private ViewNode ExpandTableFunctions(ViewNode input, List<Expression> values)
+    {
+        List<ResultItem> ToResultItems() => values.ConvertAll(value => new ResultItem("", value));
+        if (!TableCalls.IsIn(ToResultItems(), context.Functions))
+        {
+            return input;
+        }
+
+        input = JoinedSubquery.Join(input, values, context);
+        var table = new TableCalls(ToResultItems(), input.Scope, context.Functions);
+        var uses = values.SelectMany(Names.ColumnsOf).Select(input.Scope.Find).ToList();
+        values.Clear();
+        values.AddRange(table.Items.Select(item => item.Value));
+        return input.Expand(
+            "Expand sets",
+            [.. table.Scope.Columns.Skip(input.Width).Select(column => (column, default(ColumnFact)))],
+            uses,
+            row => table.Expand(row, RowProblems.Report).Select(expanded => expanded[input.Width..]));
+    }
+
+    private static IEnumerable<object?[]> SideBySide(List<List<object?>> sets)
+    {
+        var rowCount = sets.Max(set => set.Count);
+        return Enumerable.Range(0, rowCount).Select(index => sets.Select(set => set.ElementAtOrDefault(index)).ToArray());
+    }
 
     private ViewNode Limit(ViewNode input, int[] key, List<SortColumn> sorts, Ending ending, string detail)
     {
         var offset = ending.Offset ?? 0;
         var top = _orders.Top(input, key, sorts, (long)(ending.Limit ?? int.MaxValue) + offset, Ranking.RowNumber, detail);
-        var isBehind = new RowValue(new Compiled(SqlType.Boolean, row => (long)row[input.Width]! > offset), [input.Width]);
-        return offset == 0 ? top : top.Where(isBehind, $"Skip {offset}");
+        var isPastOffset = new RowValue(new Compiled(SqlType.Boolean, row => (long)row[input.Width]! > offset), [input.Width]);
+        return offset == 0 ? top : top.Where(isPastOffset, $"Skip {offset}");
     }
 }

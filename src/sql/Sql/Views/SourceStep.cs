@@ -7,7 +7,7 @@ using Milena.Streams;
 
 namespace Milena.Sql.Views;
 
-/// <summary>Reads a stream or table, with the columns that it has in a query that is asked once.</summary>
+/// <summary>Reads a stream or table, with the columns that it has in a pull query.</summary>
 internal static class SourceStep
 {
     /// <param name="name">The name by which the query refers to the source.</param>
@@ -19,44 +19,78 @@ internal static class SourceStep
         }
 
         var rows = new SourceRows(source, name, isFilledHere: true, context.Functions, context.Run).Rows;
-        var rowTime = rows.Selectable.Count;
-        var keys = FirstValueOf(source);
+        var rowTimeIndex = rows.Selectable.Count;
         var timeColumn = source.TimeColumn is null ? null : context.Functions.Dialect.NameOf(source.TimeColumn);
-        bool FollowsTime(ScopeColumn column, int index) =>
-            !source.IsTable && (index == rowTime || (column.Name == timeColumn && column.Type != SqlType.String));
-        var grace = source.IsTable ? null : context.Options.Grace;
-        var node = new ViewNode($"{(source.IsTable ? "Table" : "Stream")} {context.Functions.Dialect.NameOf(source.Name)}", rows.Scope.Columns)
+        var kind = source.IsTable ? "Table" : "Stream";
+        var node = new ViewNode($"{kind} {context.Functions.Dialect.NameOf(source.Name)}", rows.Scope.Columns)
         {
             Selectable = rows.Selectable,
-            Facts = [.. rows.Scope.Columns.Select((column, index) => new ColumnFact(FollowsTime(column, index) ? 0 : null))],
-            // Different bytes can be the same key, such as JSON with other blanks. The step after it then picks one of the rows.
-            Keys = source.IsTable && source.Keys.Count > 0 ? [new UniqueKey([.. Enumerable.Range(0, keys)], source.KeyFormat == "KAFKA")] : [],
+            Facts = [.. rows.Scope.Columns.Select(GetColumnFact)],
+            Keys = GetUniqueKeys(source),
             IsAppendOnly = !source.IsTable,
             Grows = !source.IsTable,
             State = source.IsTable ? "the current rows" : null,
-            Build = (topology, node) =>
-            {
-                var format = topology.FormatOf(node);
-                var partitions = context.Options.Partitions(source.Topic);
-                var (records, index) = topology.Read(source);
-                var decoded = records.ProcessValues(() => new RowReader(source, index, node, context.FailsOnUnreadable));
-                if (source.IsTable)
-                {
-                    var store = new Materialized<byte[], object?[]> { Name = topology.NewTableName(), Keys = Serdes.For<byte[]>(), Values = format };
-                    return decoded.ToTable(store).ToRelation(partitions, (_, row) => row, format);
-                }
-
-                var appended = decoded.ToRelation(partitions, format);
-                return grace is null ? appended : appended.WithWatermark(row => (long)row[rowTime]!, grace.Value);
-            },
+            Build = (topology, node) => BuildRelation(topology, node, source, context),
         };
-        node.Need(grace is null ? [] : [rowTime]);
+        var hasWatermark = !source.IsTable && context.Options.Grace is not null;
+        if (hasWatermark)
+        {
+            node.Need(rowTimeIndex);
+        }
+
         context.SourceSteps.Add((source.Name, node));
         return node;
+
+        ColumnFact GetColumnFact(ScopeColumn column, int index)
+        {
+            var isNumericTimeColumn = column.Name == timeColumn && column.Type != SqlType.String;
+            var isEventTime = index == rowTimeIndex || isNumericTimeColumn;
+            return !source.IsTable && isEventTime ? new ColumnFact(SlackMs: 0) : default;
+        }
     }
 
     /// <summary>A row has the key's columns and its window's bounds before those of the value.</summary>
     public static int FirstValueOf(Source source) => source.Keys.Count + (source.Window is null ? 0 : 2);
+
+    private static UniqueKey[] GetUniqueKeys(Source source)
+    {
+        if (!source.IsTable || source.Keys.Count == 0)
+        {
+            return [];
+        }
+
+        // In other formats, different bytes can be the same key, such as JSON with different whitespace. A later step
+        // then picks one of the rows.
+        var isEnforced = source.KeyFormat == "KAFKA";
+        return [new UniqueKey([.. Enumerable.Range(0, FirstValueOf(source))], isEnforced)];
+    }
+
+    private static KRelation<object?[]> BuildRelation(ViewTopology topology, ViewNode node, Source source, ViewContext context)
+    {
+        var format = topology.FormatOf(node);
+        var partitions = context.Options.Partitions(source.Topic);
+        var (records, index) = topology.Read(source);
+        var decoded = records.ProcessValues(() => new RowReader(source, index, node, context.FailsOnUnreadable));
+        if (source.IsTable)
+        {
+            var store = new Materialized<byte[], object?[]>
+            {
+                Name = topology.NewTableName(),
+                Keys = Serdes.For<byte[]>(),
+                Values = format,
+            };
+            return decoded.ToTable(store).ToRelation(partitions, (_, row) => row, format);
+        }
+
+        var appended = decoded.ToRelation(partitions, format);
+        if (context.Options.Grace is not { } grace)
+        {
+            return appended;
+        }
+
+        var rowTimeIndex = node.Selectable.Count;
+        return appended.WithWatermark(row => (long)row[rowTimeIndex]!, grace);
+    }
 
     /// <summary>Makes a row of each record. A record that cannot be read is reported, and deletes its key from a table.</summary>
     /// <param name="index">Which of a record's decoded values is the source's.</param>
@@ -68,8 +102,11 @@ internal static class SourceStep
         private readonly int _firstValue = FirstValueOf(source);
         private readonly int _rowTime = node.Selectable.Count;
 
-        public override void Process(Record<byte[], DecodedValue[]> record) =>
-            Context.Forward(record.WithValue(record.HasValue ? TryRead(record) : null));
+        public override void Process(Record<byte[], DecodedValue[]> record)
+        {
+            var row = record.HasValue ? TryRead(record) : null;
+            Context.Forward(record.WithValue(row));
+        }
 
         private object?[]? TryRead(in Record<byte[], DecodedValue[]> record)
         {
@@ -111,10 +148,17 @@ internal static class SourceStep
             if (source.Window is { } window)
             {
                 var windowed = WindowedKey.Read(bytes, window);
-                (bytes, row[count], row[count + 1]) = (windowed.Key, windowed.Start, windowed.End);
+                bytes = windowed.Key;
+                row[count] = windowed.Start;
+                row[count + 1] = windowed.End;
             }
 
-            var values = count == 0 ? [] : record.HasKey ? _keys.Read(bytes) : new object?[count];
+            if (count == 0)
+            {
+                return [];
+            }
+
+            var values = record.HasKey ? _keys.Read(bytes) : new object?[count];
             values.AsSpan().CopyTo(row);
             return values;
         }
@@ -124,15 +168,25 @@ internal static class SourceStep
             for (var i = 0; i < source.Headers.Count; i++)
             {
                 var name = source.Headers[i].Header;
-                row[_firstValue + source.Values.Count + i] = name is null
-                    ? record.Headers.Select(header => (object?)new object?[] { header.Key, header.Value }).ToList()
-                    : record.Headers.LastOrDefault(header => header.Key == name).Value;
+                var column = _firstValue + source.Values.Count + i;
+                if (name is null)
+                {
+                    row[column] = record.Headers.Select(header => (object?)new object?[] { header.Key, header.Value }).ToList();
+                }
+                else
+                {
+                    row[column] = record.Headers.LastOrDefault(header => header.Key == name).Value;
+                }
             }
 
             row[_rowTime] = node.IsNeeded(_rowTime) ? time.ToUnixTimeMilliseconds() : null;
-            if (row.Length > _rowTime + 1 && (node.IsNeeded(_rowTime + 1) || node.IsNeeded(_rowTime + 2)))
+            var partitionIndex = _rowTime + 1;
+            var offsetIndex = _rowTime + 2;
+            var hasPartitionAndOffset = row.Length > partitionIndex;
+            if (hasPartitionAndOffset && (node.IsNeeded(partitionIndex) || node.IsNeeded(offsetIndex)))
             {
-                (row[_rowTime + 1], row[_rowTime + 2]) = (Context.Partition?.Partition, Context.Offset);
+                row[partitionIndex] = Context.Partition?.Partition;
+                row[offsetIndex] = Context.Offset;
             }
         }
     }

@@ -23,7 +23,8 @@ internal sealed class TopicDecoder : ISerde<DecodedValue[]>
         _sources = context.Sources.FindAll(source => source.Topic == topic);
         _formats = [.. _sources.Select(source => FormatOf(source, context))];
         // A source without a time column needs the record's own timestamp.
-        _time = _sources.TrueForAll(source => source.Values.Any(column => column.Name == source.TimeColumn)) ? RowTime.Of(_sources[0]) : null;
+        var allHaveTimeColumn = _sources.TrueForAll(source => source.Values.Any(column => column.Name == source.TimeColumn));
+        _time = allHaveTimeColumn ? RowTime.Of(_sources[0]) : null;
         _failsOnUnreadable = context.FailsOnUnreadable;
     }
 
@@ -31,16 +32,15 @@ internal sealed class TopicDecoder : ISerde<DecodedValue[]>
 
     public int IndexOf(Source source) => _sources.FindIndex(known => known.Name == source.Name);
 
-    /// <summary>The event time that results keep. No record is dropped for its time here: a query that is asked once reads those too.</summary>
+    /// <summary>The event time that results keep. No record is dropped for its time here, because a pull query reads those too.</summary>
     public DateTimeOffset TimeOf(Record<byte[], DecodedValue[]> record, DateTimeOffset partitionTime)
     {
-        var own = record.HasValue && record.Value[0].Columns is { } columns
-            ? _time?.Read(new Record<SqlKey, object?[]>(null, columns, record.Timestamp), partitionTime)
-            : null;
-        return own >= DateTimeOffset.UnixEpoch ? own.Value
-            : _time is null && record.Timestamp >= DateTimeOffset.UnixEpoch ? record.Timestamp
-            : partitionTime > DateTimeOffset.UnixEpoch ? partitionTime
-            : DateTimeOffset.UnixEpoch;
+        if (FindEventTime(record, partitionTime) is { } eventTime && eventTime >= DateTimeOffset.UnixEpoch)
+        {
+            return eventTime;
+        }
+
+        return partitionTime > DateTimeOffset.UnixEpoch ? partitionTime : DateTimeOffset.UnixEpoch;
     }
 
     public DecodedValue[] Read(ReadOnlySpan<byte> bytes)
@@ -63,12 +63,28 @@ internal sealed class TopicDecoder : ISerde<DecodedValue[]>
 
     public void Write(DecodedValue[] value, IBufferWriter<byte> destination) => throw new NotSupportedException("A view only reads its sources.");
 
+    private DateTimeOffset? FindEventTime(in Record<byte[], DecodedValue[]> record, DateTimeOffset partitionTime)
+    {
+        if (_time is null)
+        {
+            return record.Timestamp;
+        }
+
+        if (!record.HasValue || record.Value[0].Columns is not { } columns)
+        {
+            return null;
+        }
+
+        return _time.Read(new Record<SqlKey, object?[]>(null, columns, record.Timestamp), partitionTime);
+    }
+
     private static RowFormat FormatOf(Source source, ViewContext context)
     {
         var steps = context.SourceSteps.FindAll(step => step.Source == source.Name);
-        var first = SourceStep.FirstValueOf(source);
+        var firstValueIndex = SourceStep.FirstValueOf(source);
         var needed = source.Values
-            .Where((column, index) => column.Name == source.TimeColumn || steps.Exists(step => step.Node.IsNeeded(first + index)));
-        return source.CreateValueFormat().Only(needed.Select(column => column.Name).ToHashSet().Contains);
+            .Where((column, index) => column.Name == source.TimeColumn || steps.Exists(step => step.Node.IsNeeded(firstValueIndex + index)));
+        var neededNames = needed.Select(column => column.Name).ToHashSet();
+        return source.CreateValueFormat().Only(neededNames.Contains);
     }
 }

@@ -7,14 +7,28 @@ using System.Text;
 namespace Milena.Sql.Views;
 
 /// <summary>Writes the values of views for their state and repartition topics. A value reads back exactly as it was.</summary>
-/// <remarks>A tag, and then: a zigzag varint for an integer; 8 bytes for a double; a varint length and the bytes or items for the others.</remarks>
+/// <remarks>
+/// Each value is a tag byte and a payload. Numbers, lengths and counts are zigzag varints.
+/// <code>
+/// Tag                 Payload
+/// Null, False, True   none
+/// Integer, Bigint     number
+/// Double              8 bytes, little-endian
+/// Utf8, Utf16, Bytes  length in bytes, bytes
+/// Decimal             scale * 2 + sign bit, low 64 bits, high 32 bits
+/// WideDecimal         scale, length in bytes, unscaled value in little-endian two's complement
+/// Array, Struct       count, values
+/// Map                 twice the count of entries, alternating keys and values
+/// OfDialect           as the dialect writes it
+/// </code>
+/// </remarks>
 internal sealed class ValueCodec(IViewDialect dialect)
 {
     private const int MaxNumberBytes = 11;
 
     private static readonly object True = true, False = false;
 
-    /// <summary>Stored for good: add new ones at the end.</summary>
+    /// <summary>These values are persisted, so add new ones only at the end.</summary>
     private enum Tag : byte
     {
         Null,
@@ -43,8 +57,9 @@ internal sealed class ValueCodec(IViewDialect dialect)
         do
         {
             bits |= (ulong)(from[length] & 0x7F) << (7 * length);
+            length++;
         }
-        while (from[length++] > 0x7F);
+        while (from[length - 1] > 0x7F);
 
         from = from[length..];
         return (long)(bits >> 1) ^ -(long)(bits & 1);
@@ -56,28 +71,29 @@ internal sealed class ValueCodec(IViewDialect dialect)
         switch (value)
         {
             case null:
-                Write(Tag.Null, to);
+                WriteTag(Tag.Null, to);
                 break;
             case long number:
-                Write(Tag.Bigint, number, to);
+                WriteTagAndNumber(Tag.Bigint, number, to);
                 break;
             case string text:
                 WriteText(text, to);
                 break;
             case int number:
-                Write(Tag.Integer, number, to);
+                WriteTagAndNumber(Tag.Integer, number, to);
                 break;
             case bool flag:
-                Write(flag ? Tag.True : Tag.False, to);
+                WriteTag(flag ? Tag.True : Tag.False, to);
                 break;
             case double number:
-                Write(Tag.Double, to);
-                var canonical = double.IsNaN(number) ? double.NaN : isKey ? number + 0.0 : number;
-                BinaryPrimitives.WriteDoubleLittleEndian(to.GetSpan(sizeof(double)), canonical);
-                to.Advance(sizeof(double));
+                WriteDouble(number, to, isKey);
+                break;
+            case decimal number when isKey:
+                // Dividing by one at the largest scale removes trailing zeros.
+                WriteDecimal(number / 1.0000000000000000000000000000m, to);
                 break;
             case decimal number:
-                WriteDecimal(isKey ? number / 1.0000000000000000000000000000m : number, to);
+                WriteDecimal(number, to);
                 break;
             default:
                 WriteOther(value, to, isKey);
@@ -93,8 +109,10 @@ internal sealed class ValueCodec(IViewDialect dialect)
         {
             case Tag.Null:
                 return null;
-            case Tag.False or Tag.True:
-                return tag == Tag.True ? True : False;
+            case Tag.False:
+                return False;
+            case Tag.True:
+                return True;
             case Tag.Integer:
                 return (int)ReadNumber(ref from);
             case Tag.Bigint:
@@ -113,7 +131,7 @@ internal sealed class ValueCodec(IViewDialect dialect)
                 var flags = ReadNumber(ref from);
                 var low = ReadNumber(ref from);
                 var high = ReadNumber(ref from);
-                return new decimal((int)low, (int)(low >> 32), (int)high, flags % 2 == 1, (byte)(flags / 2));
+                return new decimal((int)low, (int)(low >> 32), (int)high, isNegative: flags % 2 == 1, scale: (byte)(flags / 2));
             case Tag.WideDecimal:
                 var scale = (int)ReadNumber(ref from);
                 return new WideDecimal(new(ReadBytes(ref from)), scale);
@@ -123,17 +141,14 @@ internal sealed class ValueCodec(IViewDialect dialect)
                 return ReadItems(ref from);
             case Tag.Map:
                 return ReadItems(ref from).Chunk(2).ToDictionary(entry => entry[0]!, entry => entry[1]);
-            default:
-                if (tag != Tag.OfDialect)
-                {
-                    throw new InvalidDataException($"{tag} is no tag of a value.");
-                }
-
+            case Tag.OfDialect:
                 return dialect.Read(ref from);
+            default:
+                throw new InvalidDataException($"{tag} is no tag of a value.");
         }
     }
 
-    /// <summary>The same value, which shares no collection with it.</summary>
+    /// <summary>Makes a deep copy, which shares no collection with the value.</summary>
     public object? Copy(object? value)
     {
         if (value is not ICollection)
@@ -160,17 +175,35 @@ internal sealed class ValueCodec(IViewDialect dialect)
         return length + 1;
     }
 
-    private static void Write(Tag tag, IBufferWriter<byte> to)
+    private static void WriteTag(Tag tag, IBufferWriter<byte> to)
     {
         to.GetSpan(1)[0] = (byte)tag;
         to.Advance(1);
     }
 
-    private static void Write(Tag tag, long number, IBufferWriter<byte> to)
+    private static void WriteTagAndNumber(Tag tag, long number, IBufferWriter<byte> to)
     {
         var bytes = to.GetSpan(MaxNumberBytes);
         bytes[0] = (byte)tag;
         to.Advance(1 + Put(number, bytes[1..]));
+    }
+
+    private static void WriteDouble(double number, IBufferWriter<byte> to, bool isKey)
+    {
+        if (double.IsNaN(number))
+        {
+            // NaN has many bit patterns.
+            number = double.NaN;
+        }
+        else if (isKey)
+        {
+            // Adding 0.0 turns a negative zero into a positive one.
+            number += 0.0;
+        }
+
+        WriteTag(Tag.Double, to);
+        BinaryPrimitives.WriteDoubleLittleEndian(to.GetSpan(sizeof(double)), number);
+        to.Advance(sizeof(double));
     }
 
     private static void WriteText(string text, IBufferWriter<byte> to)
@@ -178,13 +211,13 @@ internal sealed class ValueCodec(IViewDialect dialect)
         // UTF-8 cannot hold half of a surrogate pair, which SUBSTRING may leave.
         if (text.AsSpan().ContainsAnyInRange('\uD800', '\uDFFF'))
         {
-            Write(Tag.Utf16, text.Length * 2L, to);
+            WriteTagAndNumber(Tag.Utf16, text.Length * 2L, to);
             to.Write(MemoryMarshal.AsBytes(text.AsSpan()));
             return;
         }
 
         var length = Encoding.UTF8.GetByteCount(text);
-        Write(Tag.Utf8, length, to);
+        WriteTagAndNumber(Tag.Utf8, length, to);
         to.Advance(Encoding.UTF8.GetBytes(text, to.GetSpan(length)));
     }
 
@@ -192,7 +225,8 @@ internal sealed class ValueCodec(IViewDialect dialect)
     {
         Span<int> bits = stackalloc int[4];
         decimal.GetBits(number, bits);
-        Write(Tag.Decimal, (number.Scale * 2) + (number < 0 ? 1 : 0), to);
+        var signBit = number < 0 ? 1 : 0;
+        WriteTagAndNumber(Tag.Decimal, (number.Scale * 2) + signBit, to);
         WriteNumber((uint)bits[0] | ((long)bits[1] << 32), to);
         WriteNumber(bits[2], to);
     }
@@ -210,11 +244,11 @@ internal sealed class ValueCodec(IViewDialect dialect)
         switch (value)
         {
             case byte[] bytes:
-                Write(Tag.Bytes, bytes.Length, to);
+                WriteTagAndNumber(Tag.Bytes, bytes.Length, to);
                 to.Write(bytes);
                 break;
             case WideDecimal wide:
-                Write(Tag.WideDecimal, wide.Scale, to);
+                WriteTagAndNumber(Tag.WideDecimal, wide.Scale, to);
                 WriteNumber(wide.Unscaled.GetByteCount(), to);
                 to.Write(wide.Unscaled.ToByteArray());
                 break;
@@ -222,11 +256,14 @@ internal sealed class ValueCodec(IViewDialect dialect)
                 var entries = isKey ? map.OrderBy(entry => entry.Key, Comparer<object>.Create(Values.Compare)) : map.AsEnumerable();
                 WriteItems(Tag.Map, entries.SelectMany(entry => new[] { entry.Key, entry.Value }).ToList(), to, isKey);
                 break;
+            case Array fields:
+                WriteItems(Tag.Struct, fields, to, isKey);
+                break;
             case IList items:
-                WriteItems(items is Array ? Tag.Struct : Tag.Array, items, to, isKey);
+                WriteItems(Tag.Array, items, to, isKey);
                 break;
             default:
-                Write(Tag.OfDialect, to);
+                WriteTag(Tag.OfDialect, to);
                 dialect.Write(value, to, isKey);
                 break;
         }
@@ -234,7 +271,7 @@ internal sealed class ValueCodec(IViewDialect dialect)
 
     private void WriteItems(Tag tag, IList items, IBufferWriter<byte> to, bool isKey)
     {
-        Write(tag, items.Count, to);
+        WriteTagAndNumber(tag, items.Count, to);
         foreach (var item in items)
         {
             Write(item, to, isKey);

@@ -8,13 +8,13 @@ namespace Milena.Sql.Views;
 
 /// <summary>A compiled expression over the rows of a step.</summary>
 /// <param name="Uses">The columns that it reads.</param>
-/// <param name="Column">The column that it is; -1 for any other expression.</param>
+/// <param name="Column">The column's index if the expression is a column reference; otherwise -1.</param>
 internal sealed record RowValue(Compiled Compiled, int[] Uses, int Column = -1, ColumnFact Fact = default)
 {
     public SqlType Type => Compiled.Type ?? SqlType.String;
 
     /// <summary>Null for a value that cannot be computed, which is reported.</summary>
-    /// <remarks>A view must outlive one bad row, and meets it again as a removal.</remarks>
+    /// <remarks>A view must survive a bad row, and evaluates it again when the row is removed.</remarks>
     public static object? Evaluate(Compiled value, object?[] row)
     {
         try
@@ -54,7 +54,7 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
 
     public ViewOptions Options => options;
 
-    /// <summary>For the parts that pull queries lend. It reads no topic.</summary>
+    /// <summary>For the pull query code that views reuse. It reads no topic.</summary>
     public Run Run => run;
 
     public QueryPlanner PullQueries { get; } = new(find, _ => true, functions, run);
@@ -101,20 +101,27 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
         var compiled = isCondition ? compiler.Condition(expression) : compiler.Compile(expression);
         RejectRelativeTimes(expression, node.Scope);
         int[] uses = [.. Names.ColumnsOf(expression).Select(node.Scope.Find).Distinct()];
-        return expression is ColumnReference
-            ? new RowValue(compiled, uses, uses[0], node.Facts[uses[0]])
-            : new RowValue(compiled with { Source = compiled.Source ?? expression }, uses, Fact: new ColumnFact(SlackOf(expression, node)));
+        if (expression is ColumnReference)
+        {
+            var column = uses[0];
+            return new RowValue(compiled, uses, column, node.Facts[column]);
+        }
+
+        var fact = new ColumnFact(SlackOf(expression, node));
+        return new RowValue(compiled with { Source = compiled.Source ?? expression }, uses, Fact: fact);
     }
 
     /// <summary>Refuses a time such as 'today' in a valid expression. After a restart, a removal would not find the row that was added.</summary>
     public void RejectRelativeTimes(Expression expression, Scope scope)
     {
-        foreach (var literal in expression.All.OfType<Literal>().Where(part => part.Value is string text && Dialect.IsRelativeTime(text)))
+        var literals = expression.All.OfType<Literal>();
+        foreach (var literal in literals.Where(part => part.Value is string text && Dialect.IsRelativeTime(text)))
         {
             try
             {
                 // Only the compiler knows whether the text is a time. If so, it accepts no other word there.
-                functions.CreateCompiler(scope).Compile(expression.Replace(part => literal.Equals(part) ? new Literal("word") : null));
+                var probe = expression.Replace(part => literal.Equals(part) ? new Literal("word") : null);
+                functions.CreateCompiler(scope).Compile(probe);
             }
             catch (SqlException e) when (RowValue.IsOfData(e))
             {
@@ -127,45 +134,84 @@ internal sealed class ViewContext(FunctionCatalog functions, Func<SourceReferenc
     public long MillisecondsOf(object? time) => time is null ? long.MaxValue / 2 : Dialect.MillisecondsOf(time);
 
     /// <summary>Groups close if there is a watermark, and a column of their key follows event time.</summary>
-    /// <param name="slacksMs">Of each key column.</param>
-    public Closing? ClosingOf(IEnumerable<long?> slacksMs) =>
-        options.Grace is not null && slacksMs.Index().Where(column => column.Item is not null).OrderBy(column => column.Item).ToList()
-            is [(var index, { } slackMs), ..]
-            ? new Closing(key => MillisecondsOf(key[index]) + slackMs)
-            : null;
+    /// <param name="slacksMs">The slack of each key column.</param>
+    public Closing? ClosingOf(IEnumerable<long?> slacksMs)
+    {
+        if (options.Grace is null)
+        {
+            return null;
+        }
+
+        var slacks = slacksMs.ToList();
+        if (slacks.Min() is not { } minSlackMs)
+        {
+            return null;
+        }
+
+        var timeColumn = slacks.IndexOf(minSlackMs);
+        return new Closing(key => MillisecondsOf(key[timeColumn]) + minSlackMs);
+    }
 
     public Closing? ClosingOf(ViewNode node, int[] key) => ClosingOf(key.Select(column => node.Facts[column].SlackMs));
 
-    /// <summary>The warning for groups by a time that never close.</summary>
+    /// <summary>The warning for groups that have a time in their key, and never close.</summary>
     public string? WindowWarning(string step, ViewNode node, int[] key)
     {
-        if (Array.Exists(key, column => node.Facts[column].SlackMs is not null))
+        var hasEventTimeKey = Array.Exists(key, column => node.Facts[column].SlackMs is not null);
+        if (hasEventTimeKey && options.Grace is null)
         {
-            return options.Grace is null ? $"{step} keeps all past windows for late records, {Unbounded}. Set grace_period to close them." : null;
+            return $"{step} keeps all past windows for late records, {Unbounded}. Set grace_period to close them.";
         }
 
-        bool IsTime(SqlType type) => type == SqlType.Timestamp || type == SqlType.Date || (type == functions.Dialect.TimeType && !type.IsNumber);
-        return node.Grows && Array.Exists(key, column => IsTime(node.Scope.Columns[column].Type))
-            ? $"{step} goes by a time that is not a stream's event time, {Unbounded}. "
-                + "Name the column in the stream's TIMESTAMP property, and set grace_period."
-            : null;
+        if (!hasEventTimeKey && node.Grows && Array.Exists(key, column => IsTimeType(node.Scope.Columns[column].Type)))
+        {
+            return $"{step} goes by a time that is not a stream's event time, {Unbounded}. "
+                + "Name the column in the stream's TIMESTAMP property, and set grace_period.";
+        }
+
+        return null;
     }
 
     /// <summary>The slack of a time that is rounded or moved back.</summary>
     public long? Shifted(long? slackMs, long earlierMs)
     {
-        LongestShiftMs = Math.Max(LongestShiftMs, slackMs is null ? 0 : earlierMs);
-        return slackMs + earlierMs;
+        if (slackMs is null)
+        {
+            return null;
+        }
+
+        LongestShiftMs = Math.Max(LongestShiftMs, earlierMs);
+        return slackMs.Value + earlierMs;
     }
 
-    private long? SlackOf(Expression expression, ViewNode node) => expression switch
+    private bool IsTimeType(SqlType type)
     {
-        ColumnReference column => node.Facts[node.Scope.Find(column)].SlackMs,
-        _ when Dialect.FindShift(expression, node.Scope) is var (time, earlierMs) => Shifted(SlackOf(time, node), earlierMs),
-        Binary { Operator: "+" or "-", Right: Literal { Value: int or long } number } shift when SlackOf(shift.Left, node) is { } slackMs =>
-            Shifted(slackMs, Convert.ToInt64(number.Value, null) * UnitMsOf(shift.Left, node) * (shift.Operator == "+" ? -1 : 1)),
-        _ => null,
-    };
+        var isDialectTime = type == functions.Dialect.TimeType && !type.IsNumber;
+        return type == SqlType.Timestamp || type == SqlType.Date || isDialectTime;
+    }
+
+    private long? SlackOf(Expression expression, ViewNode node)
+    {
+        if (expression is ColumnReference column)
+        {
+            return node.Facts[node.Scope.Find(column)].SlackMs;
+        }
+
+        if (Dialect.FindShift(expression, node.Scope) is { } shift)
+        {
+            return Shifted(SlackOf(shift.Time, node), shift.EarlierMs);
+        }
+
+        if (expression is Binary { Operator: "+" or "-", Right: Literal { Value: int or long } amount } arithmetic
+            && SlackOf(arithmetic.Left, node) is { } slackMs)
+        {
+            var amountMs = Convert.ToInt64(amount.Value, null) * UnitMsOf(arithmetic.Left, node);
+            var earlierMs = arithmetic.Operator == "+" ? -amountMs : amountMs;
+            return Shifted(slackMs, earlierMs);
+        }
+
+        return null;
+    }
 
     /// <summary>A number that is added to a date counts days.</summary>
     private long UnitMsOf(Expression time, ViewNode node) =>

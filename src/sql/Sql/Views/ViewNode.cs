@@ -92,6 +92,15 @@ internal sealed class ViewNode
         }
     }
 
+    /// <summary>For a step that appends columns to this one: ignores the appended columns.</summary>
+    public void MarkNeededIfPresent(int column)
+    {
+        if (column < Width)
+        {
+            Need(column);
+        }
+    }
+
     /// <summary>The same rows with other names.</summary>
     public ViewNode Renamed(IReadOnlyList<ScopeColumn> columns, IReadOnlyList<ScopeColumn> selectable, IReadOnlyList<ColumnFact>? facts = null) =>
         new(null, columns, this)

@@ -34,15 +34,15 @@ internal sealed class ViewPlan
 
     private ViewPlan(ViewNode results, ViewContext context)
     {
-        var key = results.IsAppendOnly ? null : results.Keys.Where(unique => IsStorable(unique, results, context)).MaxBy(unique => unique.IsEnforced);
+        var key = ChooseRecordKey(results, context);
         _context = context;
         _key = [.. key?.Columns.Distinct().Order() ?? Enumerable.Empty<int>()];
         _values = [.. Enumerable.Range(0, results.Width).Except(_key)];
         _root = key is { IsEnforced: false } ? new OrderSteps(context).First(results, _key, null) : results;
         _root.Need(Enumerable.Range(0, results.Width));
-        Column ColumnOf(int index) => new(results.Selectable[index].Label ?? results.Selectable[index].Name, results.Selectable[index].Type);
-        Keys = [.. _key.Select(ColumnOf)];
-        Values = [.. _values.Select(ColumnOf)];
+        var columns = results.Selectable.Select(column => new Column(column.Label ?? column.Name, column.Type)).ToList();
+        Keys = [.. _key.Select(index => columns[index])];
+        Values = [.. _values.Select(index => columns[index])];
     }
 
     /// <summary>False if rows are only ever added, so that the result is a stream without keys.</summary>
@@ -62,9 +62,14 @@ internal sealed class ViewPlan
         get
         {
             var warnings = PlanText.Warnings(_root);
-            return warnings.Count == 0 && IsTable && _key.Length == 0 && _root.Grows && _context.ClosingOf(_root, _values) is null
-                ? [$"The result counts the copies of each of its rows, {ViewContext.Unbounded}. Select its window or event time too."]
-                : warnings;
+            var isGrowingKeylessTable = IsTable && _key.Length == 0 && _root.Grows;
+            if (warnings.Count == 0 && isGrowingKeylessTable && _context.ClosingOf(_root, _values) is null)
+            {
+                warnings.Add(
+                    $"The result counts the copies of each of its rows, {ViewContext.Unbounded}. Select its window or event time too.");
+            }
+
+            return warnings;
         }
     }
 
@@ -73,8 +78,8 @@ internal sealed class ViewPlan
     /// <exception cref="SqlException">The query is invalid, or cannot be kept current.</exception>
     public static ViewPlan Of(QueryExpression query, FunctionCatalog functions, Func<SourceReference, Source> find, ViewOptions options)
     {
-        functions = functions.With(functions.Settings.Where(setting => !setting.Key.Contains(".pull.", StringComparison.Ordinal)).ToDictionary())
-            .With(functions.Dialect);
+        var withoutPullSettings = functions.Settings.Where(setting => !setting.Key.Contains(".pull.", StringComparison.Ordinal));
+        functions = functions.With(withoutPullSettings.ToDictionary()).With(functions.Dialect);
         Validate(query, functions, find);
         var run = Run.Create(new NoTopics(), functions);
         var ranks = new RankLimits();
@@ -82,7 +87,8 @@ internal sealed class ViewPlan
         {
             var context = new ViewContext(functions, find, options, run, ranks);
             var results = Plan(query, context);
-            if (ranks.Settle())
+            var needsSecondPass = ranks.Settle();
+            if (needsSecondPass)
             {
                 context = new ViewContext(functions, find, options, run, ranks);
                 results = Plan(query, context);
@@ -104,13 +110,7 @@ internal sealed class ViewPlan
     }
 
     /// <summary>The plan as indented lines, with the state of each step.</summary>
-    public IReadOnlyList<string> Explain() =>
-    [
-        !IsTable ? "Append to a stream"
-            : Keys.Count > 0 ? $"Upsert by {string.Join(", ", Keys.Select(column => column.Name))}"
-            : "Upsert by the whole row [state: a count for each row]",
-        .. PlanText.Lines(_root).Select(line => $"  {line}"),
-    ];
+    public IReadOnlyList<string> Explain() => [DescribeSink(), .. PlanText.Lines(_root).Select(line => $"  {line}")];
 
     /// <summary>Adds the steps. They need exactly-once processing. A record without a value deletes the row of its key.</summary>
     /// <returns>A stream has no keys. The key of a table without key columns is one opaque string.</returns>
@@ -125,12 +125,7 @@ internal sealed class ViewPlan
 
         if (_key.Length == 0)
         {
-            var format = topology.FormatOf(_root);
-            var closing = _context.ClosingOf(_root, _values);
-            object?[] Numbered(object?[] row, long copy) => [.. row, string.Create(CultureInfo.InvariantCulture, $"{HashOf(row, format)}-{copy}")];
-            return rows.NumberCopies(Numbered, format, closing is null ? null : row => closing.At(new RowKey(row, _values)))
-                .ToUpserts(row => (string)row[^1]!, Serdes.For<string>())
-                .Map((key, row) => (new SqlKey([key]), row?[..^1]!));
+            return UpsertByWholeRow(rows, topology.FormatOf(_root));
         }
 
         return rows.ToUpserts(row => new RowKey(row, _key), topology.Keys)
@@ -141,6 +136,45 @@ internal sealed class ViewPlan
     public KStream<SqlKey, object?[]> BuildChanges(StreamsBuilder builder) => new ViewTopology(builder, _context).Of(_root)
         .ToChanges<SqlKey>()
         .MapValues(change => (object?[])[.. change.Row, change.Count]);
+
+    private string DescribeSink()
+    {
+        if (!IsTable)
+        {
+            return "Append to a stream";
+        }
+
+        if (Keys.Count > 0)
+        {
+            return $"Upsert by {string.Join(", ", Keys.Select(column => column.Name))}";
+        }
+
+        return "Upsert by the whole row [state: a count for each row]";
+    }
+
+    /// <summary>The key of each record is the hash of its row, followed by the number of the row's copy.</summary>
+    private KStream<SqlKey, object?[]> UpsertByWholeRow(KRelation<object?[]> rows, RowCodec format)
+    {
+        var closing = _context.ClosingOf(_root, _values);
+        Func<object?[], long>? getClosingTime = closing is null ? null : row => closing.At(new RowKey(row, _values));
+        return rows.NumberCopies(AppendRecordKey, format, getClosingTime)
+            .ToUpserts(row => (string)row[^1]!, Serdes.For<string>())
+            .Map((key, row) => (new SqlKey([key]), row?[..^1]!));
+
+        object?[] AppendRecordKey(object?[] row, long copy) =>
+            [.. row, string.Create(CultureInfo.InvariantCulture, $"{HashOf(row, format)}-{copy}")];
+    }
+
+    /// <summary>Prefers a key that is already enforced, because it needs no further step.</summary>
+    private static UniqueKey? ChooseRecordKey(ViewNode results, ViewContext context)
+    {
+        if (results.IsAppendOnly)
+        {
+            return null;
+        }
+
+        return results.Keys.Where(key => IsStorable(key, results, context)).MaxBy(key => key.IsEnforced);
+    }
 
     private static object?[] Pick(object?[] row, int[] columns) => Array.ConvertAll(columns, column => row[column]);
 
@@ -160,12 +194,25 @@ internal sealed class ViewPlan
         SqlType[] types =
             [SqlType.Boolean, SqlType.Integer, SqlType.Bigint, SqlType.String, SqlType.Date, SqlType.Time, SqlType.Timestamp, dialect.TimeType];
         var count = key.Columns.Distinct().Count();
-        return count > 0 && count < results.Width
-            && Array.TrueForAll(key.Columns, column =>
-                (context.Options.MovesKeys || column < count) && types.Contains(dialect.RecordTypeOf(results.Selectable[column].Type)));
+        if (count == 0 || count >= results.Width)
+        {
+            return false;
+        }
+
+        var areLeadingColumns = Array.TrueForAll(key.Columns, column => column < count);
+        if (!areLeadingColumns && !context.Options.MovesKeys)
+        {
+            return false;
+        }
+
+        return Array.TrueForAll(key.Columns, column => types.Contains(dialect.RecordTypeOf(results.Selectable[column].Type)));
     }
 
-    /// <summary>A query that is asked once gives the errors for invalid SQL.</summary>
+    private static bool IsVolatile(Call call, FunctionCatalog functions) =>
+        call is { Name: "RANDOM" or "UUID" or "UNIX_DATE" or "UNIX_TIMESTAMP", Arguments: [] }
+        || functions.Dialect.Views.IsVolatile(call);
+
+    /// <summary>Plans the query as a pull query first, which reports invalid SQL.</summary>
     private static void Validate(QueryExpression query, FunctionCatalog functions, Func<SourceReference, Source> find)
     {
         var run = Run.Create(new NoTopics(), functions);
@@ -185,8 +232,7 @@ internal sealed class ViewPlan
                 throw ViewContext.Unsupported("a parameter", "Write its value into the query.");
             }
 
-            if (part is Call call && (call is { Name: "RANDOM" or "UUID" or "UNIX_DATE" or "UNIX_TIMESTAMP", Arguments: [] }
-                || functions.Dialect.Views.IsVolatile(call)))
+            if (part is Call call && IsVolatile(call, functions))
             {
                 throw ViewContext.Unsupported(
                     $"{functions.Dialect.NameOf(call.Name)}(), whose value changes without a record", "Use it in the query that reads the result.");

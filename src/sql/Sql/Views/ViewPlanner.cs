@@ -17,42 +17,63 @@ internal sealed class ViewPlanner(ViewContext context)
     {
         foreach (var (name, definition) in query.With)
         {
-            if (query.IsRecursive && QueryParts.Of(definition).Any(part => part is SourceReference { Schema: null } source && source.Name == name))
+            if (query.IsRecursive && ReadsName(definition, name))
             {
                 throw ViewContext.Unsupported("WITH RECURSIVE", "Ask such a query once.");
             }
 
-            var before = named;
-            named = named.SetItem(name, new NamedView(() => Plan(definition, before, null)));
+            var earlierQueries = named;
+            named = named.SetItem(name, new NamedView(() => Plan(definition, earlierQueries, null)));
         }
 
         var dialect = context.Functions.Dialect;
-        var ending = new Ending(query.OrderBy, query.Limit ?? dialect.Count(query.LimitValue), query.Offset ?? dialect.Count(query.OffsetValue));
-        if (query.Branches is [var only] && (only.Select is not null || !ending.PicksRows))
+        var limit = query.Limit ?? dialect.Count(query.LimitValue);
+        var offset = query.Offset ?? dialect.Count(query.OffsetValue);
+        var ending = new Ending(query.OrderBy, limit, offset);
+        var firstBranch = query.Branches[0];
+        var needsOuterSelect = firstBranch.Select is null && ending.PicksRows;
+        if (query.Branches.Count == 1 && !needsOuterSelect)
         {
-            return Plan(only, named, correlation, ending);
+            return PlanBranch(firstBranch, named, correlation, ending);
         }
 
-        var all = Plan(query.Branches[0], named, null, Ending.None);
+        var combined = PlanBranch(firstBranch, named, null, Ending.None);
         foreach (var branch in query.Branches.Skip(1))
         {
-            all = Combine(all, Plan(branch, named, null, Ending.None), branch.Operator);
+            combined = Combine(combined, PlanBranch(branch, named, null, Ending.None), branch.Operator);
         }
 
-        var names = dialect.Rules.HasStandardNames ? Describe(all).Named([]) : Describe(all);
-        return !ending.PicksRows ? all
-            : new SelectStep(new FromStep(this, named, context), null, context)
-                .Plan(all.Renamed(names.Scope.Columns, names.Selectable), QueryPlanner.Everything, ending);
+        var names = Describe(combined);
+        if (dialect.Rules.HasStandardNames)
+        {
+            names = names.Named([]);
+        }
+
+        if (!ending.PicksRows)
+        {
+            return combined;
+        }
+
+        var select = new SelectStep(new FromStep(this, named, context), null, context);
+        return select.Plan(combined.Renamed(names.Scope.Columns, names.Selectable), QueryPlanner.Everything, ending);
     }
+
+    private static bool ReadsName(QueryExpression query, string name) =>
+        QueryParts.Of(query).Any(part => part is SourceReference { Schema: null } source && source.Name == name);
 
     private static Compiled ValueOf(ViewNode node, int index) => node.Untyped?.GetValueOrDefault(index) ?? node.ColumnOf(index).Compiled;
 
-    private ViewNode Plan(QueryBranch branch, ImmutableDictionary<string, NamedView> named, Correlation? correlation, Ending ending)
+    private ViewNode PlanBranch(
+        QueryBranch branch, ImmutableDictionary<string, NamedView> named, Correlation? correlation, Ending ending)
     {
+        if (branch.Select is not { } select)
+        {
+            return Plan(branch.Nested!, named, correlation);
+        }
+
         var from = new FromStep(this, named, context);
-        return branch.Select is { } select
-            ? new SelectStep(from, correlation, context).Plan(from.Plan(select, correlation), select, ending)
-            : Plan(branch.Nested!, named, correlation);
+        var input = from.Plan(select, correlation);
+        return new SelectStep(from, correlation, context).Plan(input, select, ending);
     }
 
     private ViewNode Combine(ViewNode first, ViewNode next, SetOperator operation)
@@ -62,19 +83,28 @@ internal sealed class ViewPlanner(ViewContext context)
             .ToList();
         List<ScopeColumn> columns = [.. first.Selectable.Zip(pairs, (column, pair) => column with { Type = pair.Type })];
         var isUnion = operation is SetOperator.UnionAll or SetOperator.Union;
-        var side = context.NewColumn(SqlType.Boolean);
-        ViewNode Cast(ViewNode rows, int index)
+        var sideColumn = context.NewColumn(SqlType.Boolean);
+        ViewNode CastSide(ViewNode rows, int index)
         {
             var values = pairs.Select((pair, column) => rows.ColumnOf(column).As(pair.Values[index] with { Typed = null }));
-            object isFirst = index == 0;
-            return rows.Select([.. columns.Zip(values), .. isUnion ? [] : new[] { (side, new RowValue(new(side.Type, _ => isFirst), [])) }], null);
+            var items = columns.Zip(values).ToList();
+            if (!isUnion)
+            {
+                object isFirstSide = index == 0;
+                items.Add((sideColumn, new RowValue(new Compiled(sideColumn.Type, _ => isFirstSide), [])));
+            }
+
+            return rows.Select(items, null);
         }
 
-        var both = Cast(first, 0).Concat(Cast(next, 1));
+        var both = CastSide(first, 0).Concat(CastSide(next, 1));
         int[] key = [.. Enumerable.Range(0, columns.Count)];
-        return operation == SetOperator.UnionAll ? both
-            : isUnion ? new OrderSteps(context).First(both, key, "Distinct")
-            : Choose(both, key, operation);
+        return operation switch
+        {
+            SetOperator.UnionAll => both,
+            SetOperator.Union => new OrderSteps(context).First(both, key, "Distinct"),
+            _ => Choose(both, key, operation),
+        };
     }
 
     /// <summary>Counts each row on both sides, and repeats it as often as INTERSECT or EXCEPT says.</summary>
@@ -83,12 +113,12 @@ internal sealed class ViewPlanner(ViewContext context)
     {
         var width = key.Length;
         both.Need([.. key, width]);
-        RunningCall CountOf(bool isFirst) => new(new RunningCount(), [], new Compiled(SqlType.Boolean, row => (bool)row[width]! == isFirst));
-        RunningCall[] calls = [CountOf(true), CountOf(false)];
+        RunningCall CountRowsOfSide(bool isFirst) => new(new RunningCount(), [], new Compiled(SqlType.Boolean, row => (bool)row[width]! == isFirst));
+        RunningCall[] calls = [CountRowsOfSide(true), CountRowsOfSide(false)];
         var counts = GroupStep.Aggregate(
             "Count on both sides", both, key, calls, new RowAggregator(key, calls, -1, context.Codec), context,
             [context.NewColumn(SqlType.Bigint), context.NewColumn(SqlType.Bigint)]);
-        long Copies(long left, long right) => operation switch
+        long CountCopies(long left, long right) => operation switch
         {
             SetOperator.Intersect => Math.Sign(Math.Min(left, right)),
             SetOperator.Except => right == 0 ? Math.Sign(left) : 0,
@@ -99,7 +129,7 @@ internal sealed class ViewPlanner(ViewContext context)
         {
             Facts = [.. counts.Facts.Take(width)],
             Keys = operation is SetOperator.Intersect or SetOperator.Except ? counts.Keys : [],
-            Build = (topology, _) => topology.Of(counts).Repeat(row => Copies((long)row[width]!, (long)row[width + 1]!)).Map(row => row[..width]),
+            Build = (topology, _) => topology.Of(counts).Repeat(row => CountCopies((long)row[width]!, (long)row[width + 1]!)).Map(row => row[..width]),
         };
     }
 }

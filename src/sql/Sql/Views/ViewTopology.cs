@@ -23,7 +23,8 @@ internal sealed class ViewTopology(StreamsBuilder builder, ViewContext context)
     {
         if (!_built.TryGetValue(node, out var relation))
         {
-            _built[node] = relation = node.Build(this, node);
+            relation = node.Build(this, node);
+            _built[node] = relation;
         }
 
         return relation;
@@ -34,7 +35,7 @@ internal sealed class ViewTopology(StreamsBuilder builder, ViewContext context)
 
     /// <param name="closing">The key column by which groups close; null if they never do.</param>
     public KGroupedRelation<RowKey, object?[]> Group(ViewNode node, int[] key, Closing? closing) =>
-        Of(node).Map(row => row, FormatOf(node)).GroupBy(row => new RowKey(row, key), Keys, closing is null ? null : closing.At);
+        Of(node).Map(row => row, FormatOf(node)).GroupBy(row => new RowKey(row, key), Keys, closing?.At);
 
     /// <summary>The records of a source's topic, which a topology reads only once.</summary>
     /// <returns>The records, and which of their decoded values is the source's.</returns>
@@ -44,16 +45,20 @@ internal sealed class ViewTopology(StreamsBuilder builder, ViewContext context)
         {
             var decoder = new TopicDecoder(source.Topic, context);
             var start = decoder.HasTable ? OffsetReset.Earliest : (OffsetReset?)null;
-            _topics[source.Topic] = topic = (builder.Stream(source.Topic, Serdes.For<byte[]>(), decoder, decoder.TimeOf, start), decoder);
+            var records = builder.Stream(source.Topic, Serdes.For<byte[]>(), decoder, decoder.TimeOf, start);
+            topic = (records, decoder);
+            _topics[source.Topic] = topic;
         }
 
         return (topic.Records, topic.Decoder.IndexOf(source));
     }
 
-    /// <summary>Constant rows. They need a task to start in, and take one of the first source.</summary>
+    /// <summary>Constant rows need a task that emits them, so they are attached to the first source.</summary>
     public KRelation<object?[]> Constants(IReadOnlyList<object?[]> rows)
     {
-        var carrier = context.Sources[0];
-        return Read(carrier).Records.ToRelation(context.Options.Partitions(carrier.Topic)).FlatMap<object?[]>(_ => []).Concat(rows);
+        var source = context.Sources[0];
+        var sourceRows = Read(source).Records.ToRelation(context.Options.Partitions(source.Topic));
+        var empty = sourceRows.FlatMap<object?[]>(_ => []);
+        return empty.Concat(rows);
     }
 }
