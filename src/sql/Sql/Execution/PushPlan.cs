@@ -105,12 +105,12 @@ internal sealed class PushPlan
         if (_query is null)
         {
             sink = new Source(id, _view!.Plan.IsTable, "", [], Columns);
-            topology = Build(_view, emit);
+            topology = BuildViewTopology(_view, emit);
         }
         else
         {
             sink = new Source(id, _query.IsTable, "", _query.Keys, _query.Values) { Window = _query.Window };
-            topology = Build(_query, emit);
+            topology = BuildQueryTopology(_query, emit);
         }
 
         return new Plan(id, topology, sink, Sources)
@@ -134,7 +134,7 @@ internal sealed class PushPlan
         return _view.Query is { With: [], OrderBy: [], Branches: [var branch] } ? branch.Select : null;
     }
 
-    private static Topology Build(PlannedQuery query, Action<object?[], bool> emit)
+    private static Topology BuildQueryTopology(PlannedQuery query, Action<object?[], bool> emit)
     {
         query.Results.ForEach((key, row) =>
         {
@@ -150,7 +150,7 @@ internal sealed class PushPlan
         return query.Builder.Build();
     }
 
-    private Topology Build(PlannedView view, Action<object?[], bool> emit)
+    private Topology BuildViewTopology(PlannedView view, Action<object?[], bool> emit)
     {
         var builder = new StreamsBuilder();
         var hasKeys = view.Plan.Keys.Count > 0;

@@ -29,7 +29,7 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
     {
         for (var i = 0; i < _types.Length; i++)
         {
-            Write(value[i], _types[i], destination);
+            WriteValue(value[i], _types[i], destination);
         }
     }
 
@@ -38,13 +38,13 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
         var values = new object?[_types.Length];
         for (var i = 0; i < values.Length; i++)
         {
-            values[i] = Read(ref bytes, _types[i]);
+            values[i] = ReadValue(ref bytes, _types[i]);
         }
 
         return values;
     }
 
-    private static void Write(object? value, SqlType type, IBufferWriter<byte> destination)
+    private static void WriteValue(object? value, SqlType type, IBufferWriter<byte> destination)
     {
         switch (value)
         {
@@ -113,15 +113,15 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
                 WriteInt(map.Count, destination);
                 foreach (var (key, item) in map)
                 {
-                    Write(key, mapType.Key, destination);
-                    Write(item, mapType.Value, destination);
+                    WriteValue(key, mapType.Key, destination);
+                    WriteValue(item, mapType.Value, destination);
                 }
 
                 break;
             case object?[] fields when type is StructType structType:
                 for (var i = 0; i < structType.Fields.Count; i++)
                 {
-                    Write(fields[i], structType.Fields[i].Type, destination);
+                    WriteValue(fields[i], structType.Fields[i].Type, destination);
                 }
 
                 break;
@@ -129,7 +129,7 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
                 WriteInt(items.Count, destination);
                 foreach (var item in items)
                 {
-                    Write(item, arrayType.Item, destination);
+                    WriteValue(item, arrayType.Item, destination);
                 }
 
                 break;
@@ -138,7 +138,7 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
         }
     }
 
-    private static object? Read(ref ReadOnlySpan<byte> source, SqlType type)
+    private static object? ReadValue(ref ReadOnlySpan<byte> source, SqlType type)
     {
         var tag = Take(ref source, 1)[0];
         if (tag == NullTag)
@@ -156,7 +156,7 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
                 var items = new List<object?>();
                 for (var count = ReadInt(ref source); count > 0; count--)
                 {
-                    items.Add(Read(ref source, array.Item));
+                    items.Add(ReadValue(ref source, array.Item));
                 }
 
                 return items;
@@ -164,8 +164,8 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
                 var entries = new Dictionary<object, object?>();
                 for (var count = ReadInt(ref source); count > 0; count--)
                 {
-                    var key = Read(ref source, map.Key)!;
-                    entries[key] = Read(ref source, map.Value);
+                    var key = ReadValue(ref source, map.Key)!;
+                    entries[key] = ReadValue(ref source, map.Value);
                 }
 
                 return entries;
@@ -173,7 +173,7 @@ internal sealed class RowSerde(IReadOnlyList<SqlType> types) : ISerde<object?[]>
                 var values = new object?[structType.Fields.Count];
                 for (var i = 0; i < values.Length; i++)
                 {
-                    values[i] = Read(ref source, structType.Fields[i].Type);
+                    values[i] = ReadValue(ref source, structType.Fields[i].Type);
                 }
 
                 return values;
