@@ -6,7 +6,9 @@ namespace Milena.Sql.Server.Postgres;
 /// <summary>How COPY TO writes rows: as text, as CSV, or in PostgreSQL's binary format.</summary>
 internal sealed class CopyFormat
 {
-    private static readonly string[] Options = ["format", "header", "delimiter", "null", "quote", "escape", "force_quote", "encoding"];
+    private static readonly string[] BinaryOptions = ["format", "encoding"];
+    private static readonly string[] TextOptions = [.. BinaryOptions, "header", "delimiter", "null"];
+    private static readonly string[] CsvOptions = [.. TextOptions, "quote", "escape", "force_quote"];
 
     private readonly bool _isBinary;
     private readonly bool _isCsv;
@@ -21,35 +23,43 @@ internal sealed class CopyFormat
     /// <exception cref="SqlException">An option is unknown, or does not fit the others.</exception>
     public CopyFormat(IReadOnlyDictionary<string, IReadOnlyList<string>> options)
     {
-        var format = One("format")?.ToLowerInvariant() ?? "text";
-        (_isBinary, _isCsv) = format is "text" or "csv" or "binary"
-            ? (format == "binary", format == "csv")
-            : throw SqlError.Of(SqlError.InvalidParameterValue, $"COPY format \"{format}\" not recognized");
-        if (options.Keys.Except(Options[..(_isBinary ? 1 : _isCsv ? ^1 : 4)].Append("encoding")).FirstOrDefault() is { } other)
+        var format = FindOption("format")?.ToLowerInvariant() ?? "text";
+        var allowedOptions = format switch
+        {
+            "text" => TextOptions,
+            "csv" => CsvOptions,
+            "binary" => BinaryOptions,
+            _ => throw SqlError.Of(SqlError.InvalidParameterValue, $"COPY format \"{format}\" not recognized"),
+        };
+        if (options.Keys.Except(allowedOptions).FirstOrDefault() is { } other)
         {
             throw SqlError.Of(SqlError.FeatureNotSupported, $"COPY has no option \"{other}\" for the format {format}");
         }
 
-        if (One("encoding")?.ToUpperInvariant() is not (null or "UTF8" or "UTF-8"))
+        if (FindOption("encoding")?.ToUpperInvariant() is not (null or "UTF8" or "UTF-8"))
         {
             throw SqlError.Of(SqlError.FeatureNotSupported, "COPY writes only the encoding UTF8");
         }
 
-        _hasHeader = One("header") is { } header && SessionSettings.FlagOf("header", header);
-        (_delimiter, _quote) = (Letter("delimiter", _isCsv ? ',' : '\t'), Letter("quote", '"'));
-        (_escape, _null, _quoted) = (Letter("escape", _quote), One("null") ?? (_isCsv ? "" : "\\N"), options.GetValueOrDefault("force_quote") ?? []);
-        // With these, a reader could not tell values from what is between them.
-        if (_null.AsSpan().ContainsAny(_delimiter, '\r', '\n')
-            || (_isCsv ? _delimiter == _quote || _null.Contains(_quote) : _delimiter is '\\' or '.' or (>= 'a' and <= 'z') or (>= '0' and <= '9')))
+        _isBinary = format == "binary";
+        _isCsv = format == "csv";
+        _hasHeader = FindOption("header") is { } header && SessionSettings.FlagOf("header", header);
+        _delimiter = GetCharacterOption("delimiter", _isCsv ? ',' : '\t');
+        _quote = GetCharacterOption("quote", '"');
+        _escape = GetCharacterOption("escape", _quote);
+        var defaultNullText = _isCsv ? "" : "\\N";
+        _null = FindOption("null") ?? defaultNullText;
+        _quoted = options.GetValueOrDefault("force_quote") ?? [];
+        if (HasAmbiguousSeparators())
         {
             throw SqlError.Of(SqlError.InvalidParameterValue, "the delimiter, the quote and the null string of COPY do not fit each other");
         }
 
-        string? One(string name) => options.GetValueOrDefault(name) is [var value, ..] ? value : null;
+        string? FindOption(string name) => options.GetValueOrDefault(name) is [var value, ..] ? value : null;
 
-        char Letter(string name, char usual) => One(name) switch
+        char GetCharacterOption(string name, char defaultValue) => FindOption(name) switch
         {
-            null => usual,
+            null => defaultValue,
             [var letter and < '\u0080' and not ('\r' or '\n')] => letter,
             _ => throw SqlError.Of(SqlError.FeatureNotSupported, $"the {name} of COPY takes one ASCII character other than a line break"),
         };
@@ -81,22 +91,41 @@ internal sealed class CopyFormat
         var line = new StringBuilder();
         if (_hasHeader)
         {
-            Line(index => (columns[index].Name, false));
+            WriteLine(index => (columns[index].Name, false));
         }
 
         var isQuoted = columns.Select(column => _quoted.Contains("*") || _quoted.Contains(column.Name)).ToArray();
-        return (
-            row => Line(index => (row[index] is { } value ? PgText.Format(value, columns[index].Type, rows.Context) : null, isQuoted[index])),
-            () => output.Send('c'));
+        return (WriteRow, () => output.Send('c'));
 
-        void Line(Func<int, (string? Text, bool IsQuoted)> field)
+        void WriteRow(object?[] row) => WriteLine(index =>
+        {
+            var text = row[index] is { } value ? PgText.Format(value, columns[index].Type, rows.Context) : null;
+            return (text, isQuoted[index]);
+        });
+
+        void WriteLine(Func<int, (string? Text, bool IsQuoted)> getField)
         {
             line.Clear();
             for (var i = 0; i < columns.Count; i++)
             {
-                var (text, isForced) = field(i);
-                _ = i > 0 ? line.Append(_delimiter) : line;
-                _ = text is null ? line.Append(_null) : _isCsv ? AppendCsv(line, text, isForced, columns.Count) : AppendText(line, text);
+                var (text, isForced) = getField(i);
+                if (i > 0)
+                {
+                    line.Append(_delimiter);
+                }
+
+                if (text is null)
+                {
+                    line.Append(_null);
+                }
+                else if (_isCsv)
+                {
+                    AppendCsv(line, text, isForced, columns.Count);
+                }
+                else
+                {
+                    AppendText(line, text);
+                }
             }
 
             output.Begin('d').Utf8(line.Append('\n').ToString()).End();
@@ -128,32 +157,68 @@ internal sealed class CopyFormat
         }
     }
 
-    private StringBuilder AppendText(StringBuilder line, string text)
+    /// <summary>Whether a reader could not tell values from the delimiters, quotes and nulls around them.</summary>
+    private bool HasAmbiguousSeparators()
+    {
+        if (_null.AsSpan().ContainsAny(_delimiter, '\r', '\n'))
+        {
+            return true;
+        }
+
+        if (_isCsv)
+        {
+            return _delimiter == _quote || _null.Contains(_quote);
+        }
+
+        return _delimiter is '\\' or '.' or (>= 'a' and <= 'z') or (>= '0' and <= '9');
+    }
+
+    private void AppendText(StringBuilder line, string text)
     {
         foreach (var letter in text)
         {
-            _ = "\b\f\n\r\t\v".IndexOf(letter, StringComparison.Ordinal) is >= 0 and var control ? line.Append('\\').Append("bfnrtv"[control])
-                : letter == '\\' || letter == _delimiter ? line.Append('\\').Append(letter)
-                : line.Append(letter);
+            var controlIndex = "\b\f\n\r\t\v".IndexOf(letter, StringComparison.Ordinal);
+            if (controlIndex >= 0)
+            {
+                line.Append('\\').Append("bfnrtv"[controlIndex]);
+            }
+            else if (letter == '\\' || letter == _delimiter)
+            {
+                line.Append('\\').Append(letter);
+            }
+            else
+            {
+                line.Append(letter);
+            }
         }
-
-        return line;
     }
 
-    private StringBuilder AppendCsv(StringBuilder line, string text, bool isForced, int columns)
+    private void AppendCsv(StringBuilder line, string text, bool isForced, int columnCount)
     {
-        // A line with only \. would mean the end of the data.
-        if (!isForced && text != _null && (columns > 1 || text != "\\.") && !text.AsSpan().ContainsAny([_delimiter, _quote, '\r', '\n']))
+        if (!isForced && !NeedsCsvQuotes(text, columnCount))
         {
-            return line.Append(text);
+            line.Append(text);
+            return;
         }
 
         line.Append(_quote);
         foreach (var letter in text)
         {
-            (letter == _quote || letter == _escape ? line.Append(_escape) : line).Append(letter);
+            if (letter == _quote || letter == _escape)
+            {
+                line.Append(_escape);
+            }
+
+            line.Append(letter);
         }
 
-        return line.Append(_quote);
+        line.Append(_quote);
+    }
+
+    private bool NeedsCsvQuotes(string text, int columnCount)
+    {
+        // A line with only \. would mean the end of the data.
+        var looksLikeEndMarker = columnCount <= 1 && text == "\\.";
+        return text == _null || looksLikeEndMarker || text.AsSpan().ContainsAny([_delimiter, _quote, '\r', '\n']);
     }
 }

@@ -14,7 +14,10 @@ internal sealed class Cursor(IReadOnlyList<ResultColumn> columns, IAsyncEnumerab
     /// <summary>The plan and its values outlive the statement that opens the cursor.</summary>
     private readonly IDisposable? _memory = StatementBudget.Current?.Retain();
 
-    /// <summary>The move to the next row. It stays at the end and after a failure, so that a failed cursor does not look complete.</summary>
+    /// <summary>
+    /// The pending move to the next row. It is kept after the last row and after a failure, so that a failed cursor
+    /// does not look complete.
+    /// </summary>
     private Task<bool>? _next;
     private bool _isClosed;
     private long _warnedTotal;
@@ -46,7 +49,7 @@ internal sealed class Cursor(IReadOnlyList<ResultColumn> columns, IAsyncEnumerab
         Access?.Check();
         var report = Dropped.Report();
         _warnedTotal = report.Total;
-        // A zero would end the text in the message.
+        // The protocol's strings end at the first zero byte.
         return report.ToString().Replace('\0', ' ');
     }
 
@@ -59,7 +62,8 @@ internal sealed class Cursor(IReadOnlyList<ResultColumn> columns, IAsyncEnumerab
             throw SqlError.Of(States.UnknownCursor, "the cursor is closed");
         }
 
-        return _next ??= _rows.MoveNextAsync().AsTask();
+        _next ??= _rows.MoveNextAsync().AsTask();
+        return _next;
     }
 
     /// <summary>The row that <see cref="HasNextAsync"/> has found.</summary>
@@ -91,7 +95,11 @@ internal sealed class Cursor(IReadOnlyList<ResultColumn> columns, IAsyncEnumerab
         _isClosed = true;
         await ending.CancelAsync();
         // The enumerator can be disposed only when no row is being computed.
-        await ((Task?)_next ?? Task.CompletedTask).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_next is Task moveNext)
+        {
+            await moveNext.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
         await _rows.DisposeAsync();
         ending.Dispose();
     }

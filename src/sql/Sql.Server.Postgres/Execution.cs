@@ -22,26 +22,23 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
         planner.CheckAccepted(portal.Statement);
         if (portal.Rows is { } rows)
         {
-            var max = Math.Min(portal.Remaining, maxRows > 0 ? maxRows : long.MaxValue);
-            var write = RowMessages.Rows(output, rows, portal.Formats, () => output.Begin('D'));
-            var count = await SendAsync(rows, max, portal.Statement as Fetch, write, cancellation);
-            portal.Remaining -= count;
-            return count == max && portal.Remaining > 0 ? null
-                : portal.Statement is Returning ? Tag("INSERT 0", count)
-                : portal.Statement is Show ? "SHOW"
-                : portal.Statement is ExplainPlan ? "EXPLAIN"
-                : Tag(portal.Statement is Fetch ? "FETCH" : "SELECT", count);
+            return await SendPortalRowsAsync(portal, rows, maxRows, cancellation);
         }
 
-        portal.IsDone = !portal.IsDone || portal.Statement is Empty ? true : throw SqlError.Of(States.WrongState, "the portal has run already");
+        var canRunAgain = portal.Statement is Empty;
+        if (portal.IsDone && !canRunAgain)
+        {
+            throw SqlError.Of(States.WrongState, "the portal has run already");
+        }
+
+        portal.IsDone = true;
         return portal.Statement switch
         {
             Empty => "",
             Nothing nothing => nothing.Tag,
-            Insert insert => Tag("INSERT 0", await new Insertion(session, planner, insert).RunAsync(portal.Arguments, cancellation)),
+            Insert insert => await InsertRowsAsync(insert, portal.Arguments, cancellation),
             Copy copy => await CopyAsync(copy, portal.Arguments, cancellation),
-            Fetch move => Tag(
-                "MOVE", await SendAsync(planner.CursorOf(move.Name), move.Count ?? long.MaxValue, move, _ => { }, cancellation)),
+            Fetch move => await MoveCursorAsync(move, cancellation),
             Declare declare => await DeclareAsync(declare, portal.Arguments, cancellation),
             LockTables locks => await LockAsync(locks, cancellation),
             ViewCommand command => await ChangeViewAsync(command, cancellation),
@@ -52,10 +49,48 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
 
     private static string Tag(string name, long count) => string.Create(CultureInfo.InvariantCulture, $"{name} {count}");
 
-    /// <param name="fetch">Null for any other statement.</param>
-    private async Task<long> SendAsync(Cursor rows, long max, Fetch? fetch, Action<object?[]> write, CancellationToken cancellation)
+    /// <returns>The tag for CommandComplete; null if the portal is suspended.</returns>
+    private async ValueTask<string?> SendPortalRowsAsync(
+        Portal portal, Cursor rows, int maxRows, CancellationToken cancellation)
     {
-        // The cursor may hold a row that was computed before its user lost the right.
+        var requestedRows = maxRows > 0 ? maxRows : long.MaxValue;
+        var limit = Math.Min(portal.Remaining, requestedRows);
+        var write = RowMessages.Rows(output, rows, portal.Formats, () => output.Begin('D'));
+        var count = await SendAsync(rows, limit, portal.Statement as Fetch, write, cancellation);
+        portal.Remaining -= count;
+        var isSuspended = count == limit && portal.Remaining > 0;
+        if (isSuspended)
+        {
+            return null;
+        }
+
+        return portal.Statement switch
+        {
+            Returning => Tag("INSERT 0", count),
+            Show => "SHOW",
+            ExplainPlan => "EXPLAIN",
+            Fetch => Tag("FETCH", count),
+            _ => Tag("SELECT", count),
+        };
+    }
+
+    private async ValueTask<string> InsertRowsAsync(Insert insert, Arguments arguments, CancellationToken cancellation)
+    {
+        var count = await new Insertion(session, planner, insert).RunAsync(arguments, cancellation);
+        return Tag("INSERT 0", count);
+    }
+
+    private async ValueTask<string> MoveCursorAsync(Fetch move, CancellationToken cancellation)
+    {
+        var cursor = planner.CursorOf(move.Name);
+        var count = await SendAsync(cursor, move.Count ?? long.MaxValue, move, write: _ => { }, cancellation);
+        return Tag("MOVE", count);
+    }
+
+    /// <param name="fetch">Null for any other statement.</param>
+    private async Task<long> SendAsync(Cursor rows, long maxRows, Fetch? fetch, Action<object?[]> write, CancellationToken cancellation)
+    {
+        // The cursor may hold a row that was computed before the user's permission was revoked.
         rows.Access?.Check();
         using var ending = rows.EndWith(cancellation);
         using var timeoutSource = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -64,22 +99,25 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
             timeoutSource.CancelAfter(timeout);
         }
 
-        var takesReady = rows.IsEndless && fetch is { Count: null, Timeout: null };
+        var takesOnlyReadyRows = rows.IsEndless && fetch is { Count: null, Timeout: null };
         using var budget = StatementBudget.Begin(cancellation);
         var encoding = new RowEncoding(rows.Columns.Select(column => column.Type));
         var count = 0L;
-        for (; count < max; count++)
+        for (; count < maxRows; count++)
         {
             var next = rows.HasNextAsync();
-            if (rows.IsPush && !next.IsCompleted && !(takesReady && count > 0))
+            var mayWaitForRow = !takesOnlyReadyRows || count == 0;
+            if (rows.IsPush && !next.IsCompleted && mayWaitForRow)
             {
                 await output.FlushAsync();
                 await ((Task)next).WaitAsync(timeoutSource.Token).ConfigureAwait(ServiceThreads.SuppressThrowing);
             }
 
             cancellation.ThrowIfCancellationRequested();
-            var hasEnough = (takesReady || timeoutSource.IsCancellationRequested) && count >= MaxReadyRows;
-            if ((rows.IsPush && (!next.IsCompleted || hasEnough)) || !await next)
+            var hasStoppedWaiting = takesOnlyReadyRows || timeoutSource.IsCancellationRequested;
+            var hasEnough = hasStoppedWaiting && count >= MaxReadyRows;
+            var endsPushBatch = rows.IsPush && (!next.IsCompleted || hasEnough);
+            if (endsPushBatch || !await next)
             {
                 break;
             }
@@ -132,10 +170,11 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
 
         var query = declare.Query with { Sql = declare.Sql };
         await session.AddAsync(declare.Name, async () =>
-            new Portal(query, arguments, await planner.OpenAsync(query, arguments, cancellation), declare.IsBinary ? [1] : [])
-            {
-                IsHeld = declare.IsHeld,
-            });
+        {
+            var cursor = await planner.OpenAsync(query, arguments, cancellation);
+            IReadOnlyList<ushort> formats = declare.IsBinary ? [Portal.BinaryFormat] : [];
+            return new Portal(query, arguments, cursor, formats) { IsHeld = declare.IsHeld };
+        });
         return "DECLARE CURSOR";
     }
 
@@ -144,12 +183,11 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
         // It takes effect at once, and no rollback could undo it.
         RejectBlock(define.Tag);
         session.CheckWritable(define.Tag);
-        if (session.Node.Engine.Parse(define.Text) is not [var only] || CommandId.Of(only) is null)
+        if (session.Node.Engine.Parse(define.Text) is not [var statement] || CommandId.Of(statement) is null)
         {
             throw SqlError.Of(SqlError.FeatureNotSupported, $"{define.Tag} is not supported here. Use 'milena sql'.");
         }
 
-        var statement = only;
         await session.WriteRowsAsync(closing);
         await new ViewCommands(session).SubmitAsync(statement, output, cancellation);
         return define.Tag;
@@ -163,7 +201,11 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
             session.CheckWritable(command.Tag);
         }
 
-        await (session.IsInBlock ? Task.CompletedTask : session.WriteRowsAsync(closing));
+        if (!session.IsInBlock)
+        {
+            await session.WriteRowsAsync(closing);
+        }
+
         await new ViewCommands(session).SubmitAsync(command.Statement, output, cancellation);
         return command.Tag;
     }
@@ -173,15 +215,7 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
         switch (statement)
         {
             case SetValues set:
-                foreach (var (name, value) in set.Values)
-                {
-                    session.Change(name, value, set.IsLocal);
-                    if (value is not null && SessionSettings.Check(name) is { } warning)
-                    {
-                        output.Report("WARNING", States.Warning, warning);
-                    }
-                }
-
+                ChangeSettings(set);
                 return set.Tag;
             case ResetAll:
                 session.Settings = session.Settings.Reset();
@@ -197,15 +231,7 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
                 session.IsInBlock = true;
                 return await ChangeSessionAsync(begin.Modes, cancellation);
             case Finish finish:
-                if (finish.Chains)
-                {
-                    RequireBlock("AND CHAIN");
-                }
-
-                Warn(!session.IsInBlock, States.NoTransaction, "no transaction is open, so there is none to end");
-                var commits = finish.Commits && !session.HasFailed;
-                await (finish.Chains ? session.ChainAsync(commits, closing) : session.FinishAsync(commits, closing));
-                return commits ? "COMMIT" : "ROLLBACK";
+                return await FinishTransactionAsync(finish);
             case Savepoint savepoint:
                 RequireBlock("SAVEPOINT");
                 session.Save(savepoint.Name);
@@ -218,21 +244,62 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
                 RequireBlock("ROLLBACK TO SAVEPOINT");
                 session.Leave(rollback.Name, rollsBack: true);
                 return "ROLLBACK";
+            case Close { Name: null }:
+                await session.CloseAsync(null);
+                return "CLOSE CURSOR ALL";
             case Close close:
-                _ = close.Name is null ? null : session.PortalOf(close.Name);
+                // Throws if the cursor does not exist.
+                session.PortalOf(close.Name);
                 await session.CloseAsync(close.Name);
-                return close.Name is null ? "CLOSE CURSOR ALL" : "CLOSE CURSOR";
+                return "CLOSE CURSOR";
             case Prepare prepare:
                 var target = prepare.Statement with { Sql = prepare.Sql };
                 session.Add(prepare.Name, await planner.PrepareAsync(target, prepare.Types, prepare.Length, cancellation));
                 return "PREPARE";
+            case Deallocate { Name: null }:
+                session.Deallocate(null);
+                return "DEALLOCATE ALL";
             case Deallocate deallocate:
-                _ = deallocate.Name is null ? null : session.StatementOf(deallocate.Name);
+                // Throws if the prepared statement does not exist.
+                session.StatementOf(deallocate.Name);
                 session.Deallocate(deallocate.Name);
-                return deallocate.Name is null ? "DEALLOCATE ALL" : "DEALLOCATE";
+                return "DEALLOCATE";
             default:
                 throw new System.Diagnostics.UnreachableException($"{statement.GetType().Name} has rows.");
         }
+    }
+
+    private void ChangeSettings(SetValues set)
+    {
+        foreach (var (name, value) in set.Values)
+        {
+            session.Change(name, value, set.IsLocal);
+            if (value is not null && SessionSettings.Check(name) is { } warning)
+            {
+                output.Report("WARNING", States.Warning, warning);
+            }
+        }
+    }
+
+    private async ValueTask<string> FinishTransactionAsync(Finish finish)
+    {
+        if (finish.Chains)
+        {
+            RequireBlock("AND CHAIN");
+        }
+
+        Warn(!session.IsInBlock, States.NoTransaction, "no transaction is open, so there is none to end");
+        var commits = finish.Commits && !session.HasFailed;
+        if (finish.Chains)
+        {
+            await session.ChainAsync(commits, closing);
+        }
+        else
+        {
+            await session.FinishAsync(commits, closing);
+        }
+
+        return commits ? "COMMIT" : "ROLLBACK";
     }
 
     private void Warn(bool condition, string state, string message)
@@ -243,19 +310,19 @@ internal sealed class Execution(ClientSession session, StatementPlanner planner,
         }
     }
 
-    private void RequireBlock(string what)
+    private void RequireBlock(string command)
     {
         if (!session.IsInBlock)
         {
-            throw SqlError.Of(States.NoTransaction, $"{what} needs an open transaction; run BEGIN first");
+            throw SqlError.Of(States.NoTransaction, $"{command} needs an open transaction; run BEGIN first");
         }
     }
 
-    private void RejectBlock(string what)
+    private void RejectBlock(string command)
     {
         if (session.IsInBlock)
         {
-            throw SqlError.Of(States.InTransaction, $"{what} is not possible while a transaction is open; run COMMIT or ROLLBACK first");
+            throw SqlError.Of(States.InTransaction, $"{command} is not possible while a transaction is open; run COMMIT or ROLLBACK first");
         }
     }
 }

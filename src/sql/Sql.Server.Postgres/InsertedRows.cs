@@ -24,35 +24,46 @@ internal sealed class InsertedRows(ClientSession session, StatementPlanner plann
     {
         await new Insertion(session, planner, _insert).DescribeAsync(context);
         var sink = context.FindSource(_insert.Target with { Schema = PgSchemas.Public });
-        List<ScopeColumn> all =
+        List<ScopeColumn> sinkColumns =
         [
             .. sink.Keys.Concat(sink.Values).Select(column => (Name: PgNames.Shown(column.Name), column.Type))
                 .Select(column => new ScopeColumn(_insert.Target.Name, column.Name, column.Type) { Label = column.Name }),
         ];
-        var scope = new Scope(all);
+        var scope = new Scope(sinkColumns);
         var compiler = new PgCompiler(scope, context);
-        var items = PgProjection.Of(statement.Items, scope, all, FunctionCatalog.Standard.With(new PgDialect(context)));
+        var items = PgProjection.Of(statement.Items, scope, sinkColumns, FunctionCatalog.Standard.With(new PgDialect(context)));
         var results = items.ConvertAll(item => compiler.Compile(item.Value));
-        return (
-            [.. items.Zip(results, (item, result) => new ResultColumn(item.Name, result.Type ?? SqlType.String))],
-            InsertAsync(all, context).Select(row => results.Select(result => result.Evaluate(row)).ToArray()));
+        var columns = items.Zip(results, (item, result) => new ResultColumn(item.Name, result.Type ?? SqlType.String));
+        var rows = InsertAsync(sinkColumns, context)
+            .Select(row => results.Select(result => result.Evaluate(row)).ToArray());
+        return ([.. columns], rows);
     }
 
-    private async IAsyncEnumerable<object?[]> InsertAsync(List<ScopeColumn> all, PgContext context)
+    /// <returns>The index of the column that gets a value of VALUES; -1 for rowtime.</returns>
+    private int FindColumnIndex(List<ScopeColumn> sinkColumns, int valueIndex)
     {
-        // The place of each value in a row of the result; -1 for rowtime.
-        var places = _insert.Rows[0].Select((_, at) => _insert.Columns.Count == 0 ? at : all.FindIndex(column => column.Name == _insert.Columns[at]))
-            .ToList();
+        if (_insert.Columns.Count == 0)
+        {
+            return valueIndex;
+        }
+
+        return sinkColumns.FindIndex(column => column.Name == _insert.Columns[valueIndex]);
+    }
+
+    private async IAsyncEnumerable<object?[]> InsertAsync(List<ScopeColumn> sinkColumns, PgContext context)
+    {
+        var columnIndexes = _insert.Rows[0].Select((_, index) => FindColumnIndex(sinkColumns, index)).ToList();
         var compiler = new PgCompiler(new Scope([]), context);
         var rows = new List<object?[]>();
         foreach (var values in _insert.Rows)
         {
-            var row = new object?[all.Count];
+            var row = new object?[sinkColumns.Count];
             using (StatementBudget.Begin(context.Cancellation))
             {
-                var fixedValues = values.Zip(places, (value, place) => place < 0 ? value : Evaluated(value, place)).ToList();
-                await new Insertion(session, planner, _insert with { Rows = [fixedValues] })
-                    .RunAsync(new Arguments(context.Parameters.Types, context.Parameters.Values), context.Cancellation);
+                var constants = values.Zip(columnIndexes, EvaluateIntoRow).ToList();
+                var insertion = new Insertion(session, planner, _insert with { Rows = [constants] });
+                var arguments = new Arguments(context.Parameters.Types, context.Parameters.Values);
+                await insertion.RunAsync(arguments, context.Cancellation);
             }
 
             // The rows wait until all are inserted, because a client may stop reading after the first.
@@ -60,13 +71,23 @@ internal sealed class InsertedRows(ClientSession session, StatementPlanner plann
             rows.Add(row);
 
             // Each expression is evaluated once, so that gen_random_uuid() returns the value that it stores.
-            Expression Evaluated(Expression expression, int place)
+            Expression EvaluateIntoRow(Expression expression, int columnIndex)
             {
-                var type = all[place].Type;
+                if (columnIndex < 0)
+                {
+                    return expression;
+                }
+
+                var type = sinkColumns[columnIndex].Type;
                 Expression typed = new Computed("value", [], _ => compiler.Assign(compiler.Compile(expression), type));
-                var item = PgTypes.ItemOf(type) ?? type;
-                var isTime = item == SqlType.Timestamp || item == SqlType.Time;
-                var value = row[place] = compiler.Compile(isTime ? new Cast(typed, type) { Modifier = TimeDigits } : typed).Evaluate([]);
+                var itemType = PgTypes.ItemOf(type) ?? type;
+                if (itemType == SqlType.Timestamp || itemType == SqlType.Time)
+                {
+                    typed = new Cast(typed, type) { Modifier = TimeDigits };
+                }
+
+                var value = compiler.Compile(typed).Evaluate([]);
+                row[columnIndex] = value;
                 return new Computed("value", [], _ => new Compiled(type, _ => value));
             }
         }

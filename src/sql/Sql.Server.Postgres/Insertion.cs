@@ -21,7 +21,8 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
         var sink = SinkOf(context);
         if (insert.Query is { } query)
         {
-            ColumnsOf(sink, (await planner.DescribeAsync(new PgStatement.Pull(query), context))!.Count);
+            var queryColumns = await planner.DescribeAsync(new PgStatement.Pull(query), context);
+            ColumnsOf(sink, queryColumns!.Count);
             return;
         }
 
@@ -47,7 +48,7 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
             {
                 // Only one row is compiled at a time.
                 using var budget = StatementBudget.Begin(cancellation);
-                await AddAsync(columns, [.. Compile(row, columns, context).Select(value => value.Evaluate([]))]);
+                await AddRowAsync(columns, [.. Compile(row, columns, context).Select(value => value.Evaluate([]))]);
             }
 
             return count;
@@ -62,69 +63,91 @@ internal sealed class Insertion(ClientSession session, StatementPlanner planner,
         while (await rows.HasNextAsync())
         {
             var row = rows.Take();
-            await AddAsync(targets, [.. casts.Select(cast => cast.Evaluate(row))]);
+            await AddRowAsync(targets, [.. casts.Select(cast => cast.Evaluate(row))]);
         }
 
         return count;
 
-        async Task AddAsync(List<Column> columns, object?[] values)
+        async Task AddRowAsync(List<Column> columns, object?[] values)
         {
             cancellation.ThrowIfCancellationRequested();
-            await await RowWriters.StartAsync(
+            var insertion = await RowWriters.StartAsync(
                 sink,
                 () =>
                 {
-                    session.Insert(RowInsertion.RecordOf(sink, columns.Select(column => column.Name), ValueOf));
+                    session.Insert(RowInsertion.RecordOf(sink, columns.Select(column => column.Name), GetColumnValue));
                     return Task.CompletedTask;
                 },
                 cancellation);
+            await insertion;
             count++;
 
-            object? ValueOf(Column column) =>
-                columns.FindIndex(candidate => candidate.Name == column.Name) is >= 0 and var at ? Stored(values[at], column.Type) : null;
+            object? GetColumnValue(Column column)
+            {
+                var index = columns.FindIndex(candidate => candidate.Name == column.Name);
+                return index >= 0 ? Stored(values[index], column.Type) : null;
+            }
         }
     }
 
     /// <summary>Records have times in milliseconds, so these are rounded as for PostgreSQL's <c>timestamp(3)</c>.</summary>
     private static object? Stored(object? value, SqlType type) => (value, type) switch
     {
-        (PreciseTime, _) when (long)Math.Round(PgTimes.MicrosOf(value) / 1000m, MidpointRounding.AwayFromZero) is var ms =>
-            type == SqlType.Time ? (object)(int)ms : ms,
+        (PreciseTime, _) => RoundToMilliseconds(value, type),
         (IList items, ArrayType array) => items.Cast<object?>().Select(item => Stored(item, array.Item)).ToList(),
-        (object?[] fields, StructType of) => fields.Select((field, index) => Stored(field, of.Fields[index].Type)).ToArray(),
-        (IDictionary<object, object?> map, MapType of) => map.ToDictionary(entry => entry.Key, entry => Stored(entry.Value, of.Value)),
+        (object?[] fields, StructType structType) => fields.Select((field, index) => Stored(field, structType.Fields[index].Type)).ToArray(),
+        (IDictionary<object, object?> map, MapType mapType) => map.ToDictionary(entry => entry.Key, entry => Stored(entry.Value, mapType.Value)),
         _ => value,
     };
 
+    private static object RoundToMilliseconds(object time, SqlType type)
+    {
+        var milliseconds = (long)Math.Round(PgTimes.MicrosOf(time) / 1000m, MidpointRounding.AwayFromZero);
+        if (type == SqlType.Time)
+        {
+            return (int)milliseconds;
+        }
+
+        return milliseconds;
+    }
+
     private Source SinkOf(PgContext context)
     {
-        var sink = insert.Target.Schema is null or "public"
-            ? context.FindSource(insert.Target with { Schema = "public" })
-            : throw SqlError.Of(SqlError.FeatureNotSupported, "INSERT writes only to the streams and tables of the schema public");
+        if (insert.Target.Schema is not (null or "public"))
+        {
+            throw SqlError.Of(
+                SqlError.FeatureNotSupported, "INSERT writes only to the streams and tables of the schema public");
+        }
+
+        var sink = context.FindSource(insert.Target with { Schema = "public" });
         session.Rights.Require(Operation.Write, sink);
         return sink;
     }
 
     /// <summary>The columns that get the values of a row.</summary>
-    private List<Column> ColumnsOf(Source sink, int values)
+    private List<Column> ColumnsOf(Source sink, int valueCount)
     {
-        List<Column> all = [.. sink.Keys, .. sink.Values];
-        var columns = insert.Columns.Count == 0 ? all.Take(values).ToList() : insert.Columns.Select(Find).ToList();
-        if (columns.Count != values)
+        List<Column> sinkColumns = [.. sink.Keys, .. sink.Values];
+        var targets = insert.Columns.Count == 0 ? sinkColumns.Take(valueCount) : insert.Columns.Select(ResolveColumn);
+        var columns = targets.ToList();
+        if (valueCount > columns.Count)
         {
-            throw SqlError.Of(
-                SqlError.SyntaxError,
-                values > columns.Count ? "the INSERT gives more values than it has columns" : "the INSERT gives fewer values than it has columns");
+            throw SqlError.Of(SqlError.SyntaxError, "the INSERT gives more values than it has columns");
         }
 
-        if (insert.Columns.CountBy(name => name).FirstOrDefault(same => same.Value > 1).Key is { } twice)
+        if (valueCount < columns.Count)
         {
-            throw SqlError.Of(States.DuplicateColumn, $"column \"{twice}\" specified more than once");
+            throw SqlError.Of(SqlError.SyntaxError, "the INSERT gives fewer values than it has columns");
+        }
+
+        if (insert.Columns.CountBy(name => name).FirstOrDefault(occurrences => occurrences.Value > 1).Key is { } duplicate)
+        {
+            throw SqlError.Of(States.DuplicateColumn, $"column \"{duplicate}\" specified more than once");
         }
 
         return columns;
 
-        Column Find(string name) => all.Append(new Column("ROWTIME", PgTypes.TimestampTz))
+        Column ResolveColumn(string name) => sinkColumns.Append(new Column("ROWTIME", PgTypes.TimestampTz))
                 .FirstOrDefault(column => PgNames.Shown(column.Name) == name)
             ?? throw SqlError.Of(SqlError.UndefinedColumn, $"column \"{name}\" of relation \"{insert.Target.Name}\" does not exist");
     }

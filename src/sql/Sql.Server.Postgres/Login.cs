@@ -14,19 +14,23 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
     private const int SaslContinue = 11;
     private const int SaslFinal = 12;
 
-    /// <summary>Asks the client for what the logins take, up to but without AuthenticationOk.</summary>
+    /// <summary>Runs the authentication exchange with the client. The caller then sends AuthenticationOk.</summary>
     /// <param name="user">The name in the startup message. A certificate or a token may stand for another one.</param>
     /// <exception cref="FatalException">The login is refused.</exception>
     public static async Task<Login> QueryAsync(
         PostgresLogins logins, string user, X509Certificate2? certificate, string host, Stream input, Output output, CancellationToken cancellation)
     {
-        var hasSecrets = logins.AcceptsPasswords || logins.AcceptsTokens;
-        if (await JudgeAsync(null) is { } shown && (!hasSecrets || shown.Caller.Principal.Name == user))
+        var acceptsSecrets = logins.AcceptsPasswords || logins.AcceptsTokens;
+        var certificateLogin = await TryLogInAsync(authorization: null);
+        if (certificateLogin is not null)
         {
-            return shown;
+            if (!acceptsSecrets || certificateLogin.Caller.Principal.Name == user)
+            {
+                return certificateLogin;
+            }
         }
 
-        if (!hasSecrets)
+        if (!acceptsSecrets)
         {
             throw new FatalException(States.InvalidAuthorization, "this port admits only clients with a trusted certificate; set sslcert and sslkey");
         }
@@ -39,51 +43,68 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
 
         if (!isToken && logins.Scram is { } users)
         {
-            return await ProveAsync(users);
+            return await RunScramExchangeAsync(users);
         }
 
         output.Begin('R').Int32(ClearPassword).End();
-        var secret = (await RespondAsync()).Text();
-        return await JudgeAsync(isToken ? $"Bearer {secret}" : $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{secret}"))}")
-            ?? throw Rejection(hint: null);
+        var secret = (await ReadPasswordMessageAsync()).Text();
+        return await TryLogInAsync(FormatAuthorizationHeader()) ?? throw CreatePasswordError(hint: null);
 
-        async Task<Login?> JudgeAsync(string? authorization) =>
-            await logins.Judge.LogInAsync(authorization, certificate, host, cancellation) is { } caller
-                ? new Login(
-                    caller, async token => (await logins.Judge.LogInAsync(authorization, certificate, host, token))?.Principal == caller.Principal)
-                : null;
+        string FormatAuthorizationHeader()
+        {
+            if (isToken)
+            {
+                return $"Bearer {secret}";
+            }
 
-        async Task<Login> ProveAsync(ScramUsers users)
+            return $"Basic {Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:{secret}"))}";
+        }
+
+        async Task<Login?> TryLogInAsync(string? authorization)
+        {
+            if (await logins.Judge.LogInAsync(authorization, certificate, host, cancellation) is not { } caller)
+            {
+                return null;
+            }
+
+            return new Login(caller, async token =>
+            {
+                var currentCaller = await logins.Judge.LogInAsync(authorization, certificate, host, token);
+                return currentCaller?.Principal == caller.Principal;
+            });
+        }
+
+        async Task<Login> RunScramExchangeAsync(ScramUsers users)
         {
             var mechanism = new ScramMechanism(users);
             output.Begin('R').Int32(Sasl).Text(mechanism.Name).Byte(0).End();
-            var first = await RespondAsync();
-            if (first.Text() != mechanism.Name)
+            var initialResponse = await ReadPasswordMessageAsync();
+            if (initialResponse.Text() != mechanism.Name)
             {
                 throw new FatalException(States.ProtocolViolation, "the client chose a SASL mechanism that the server did not offer");
             }
 
-            // Read before the exchange does: if the password changes in between, the login does not hold.
+            // Read the credential before the exchange does, so that a password change in between invalidates the login.
             var credential = users.Find(user);
             var exchange = mechanism.BeginFor(user);
-            var step = await exchange.NextAsync(first.Value() ?? default, cancellation);
+            var step = await exchange.NextAsync(initialResponse.Value() ?? default, cancellation);
             if (step is ExchangeStep.Challenge challenge)
             {
                 output.Begin('R').Int32(SaslContinue).Bytes(challenge.Bytes.Span).End();
-                step = await exchange.NextAsync((await RespondAsync()).Rest(), cancellation);
+                step = await exchange.NextAsync((await ReadPasswordMessageAsync()).Rest(), cancellation);
             }
 
             if (step is not ExchangeStep.Accepted accepted)
             {
                 await logins.RejectAsync(host, mechanism.Name, ((ExchangeStep.Rejected)step).Reason, cancellation);
-                throw Rejection($"The user needs a password for {mechanism.Name}, as 'milena user set' gives it.");
+                throw CreatePasswordError($"The user needs a password for {mechanism.Name}, as 'milena user set' gives it.");
             }
 
             output.Begin('R').Int32(SaslFinal).Bytes(accepted.Bytes.Span).End();
             return new Login(new HttpCaller(accepted.Principal, host, logins.Authorizer), _ => new(users.Find(user) == credential));
         }
 
-        async Task<Message> RespondAsync()
+        async Task<Message> ReadPasswordMessageAsync()
         {
             await output.FlushAsync();
             var response = await Message.ReadAsync(input, LoginLimits.MessageBytes, cancellation);
@@ -95,6 +116,6 @@ internal sealed record Login(HttpCaller Caller, Func<CancellationToken, ValueTas
             return response;
         }
 
-        FatalException Rejection(string? hint) => new(States.InvalidPassword, $"password authentication failed for user \"{user}\"", hint);
+        FatalException CreatePasswordError(string? hint) => new(States.InvalidPassword, $"password authentication failed for user \"{user}\"", hint);
     }
 }

@@ -4,7 +4,13 @@ using System.Text;
 namespace Milena.Sql.Server.Postgres;
 
 /// <summary>A message of a client, whose fields are read one after another.</summary>
-/// <remarks>On the wire it has a type byte, a big-endian length that counts itself, and the body. The first message has no type.</remarks>
+/// <remarks>
+/// <code>
+/// type    1 byte    absent in the first message of a connection
+/// length  4 bytes   big-endian; counts itself and the body
+/// body    length - 4 bytes
+/// </code>
+/// </remarks>
 internal sealed class Message(char type, ReadOnlyMemory<byte> body) : IDisposable
 {
     private const int FirstBuffer = 64 << 10;
@@ -22,9 +28,9 @@ internal sealed class Message(char type, ReadOnlyMemory<byte> body) : IDisposabl
     /// <exception cref="FatalException">The length is invalid, or above the limit.</exception>
     public static async Task<Message> ReadAsync(Stream input, long maxBytes, CancellationToken cancellation, bool hasType = true)
     {
-        var head = new byte[hasType ? 5 : 4];
-        await input.ReadExactlyAsync(head, cancellation);
-        var length = BinaryPrimitives.ReadInt32BigEndian(head.AsSpan(^4)) - 4L;
+        var header = new byte[hasType ? 5 : 4];
+        await input.ReadExactlyAsync(header, cancellation);
+        var length = BinaryPrimitives.ReadInt32BigEndian(header.AsSpan(^4)) - 4L;
         if (length < 0 || length > maxBytes)
         {
             throw new FatalException(States.ProtocolViolation, $"invalid message length: a message may have {maxBytes} bytes");
@@ -44,14 +50,14 @@ internal sealed class Message(char type, ReadOnlyMemory<byte> body) : IDisposabl
             catch (SqlException e)
             {
                 await SkipAsync(input, length - read, cancellation);
-                return new Message((char)head[0], default) { Rejection = e };
+                return new Message((char)header[0], default) { Rejection = e };
             }
 
             Array.Resize(ref body, size);
             await input.ReadExactlyAsync(body.AsMemory(read), cancellation);
         }
 
-        return new Message(hasType ? (char)head[0] : '\0', body);
+        return new Message(hasType ? (char)header[0] : '\0', body);
     }
 
     /// <exception cref="SqlException">The bytes are not UTF-8.</exception>
@@ -79,7 +85,8 @@ internal sealed class Message(char type, ReadOnlyMemory<byte> body) : IDisposabl
     /// <summary>A text that ends with a zero byte.</summary>
     public string Text()
     {
-        var text = Decode(Bytes(_rest.Span.IndexOf((byte)0)).Span);
+        var length = _rest.Span.IndexOf((byte)0);
+        var text = Decode(Bytes(length).Span);
         Bytes(1);
         return text;
     }
@@ -88,7 +95,12 @@ internal sealed class Message(char type, ReadOnlyMemory<byte> body) : IDisposabl
     public ReadOnlyMemory<byte>? Value()
     {
         var length = Int32();
-        return length == -1 ? default(ReadOnlyMemory<byte>?) : Bytes(length);
+        if (length == -1)
+        {
+            return null;
+        }
+
+        return Bytes(length);
     }
 
     /// <summary>Items with their count in front.</summary>

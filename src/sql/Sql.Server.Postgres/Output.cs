@@ -38,13 +38,20 @@ internal sealed class Output(Stream stream, CancellationToken closing)
     /// <summary>An ErrorResponse, or a NoticeResponse for the severities WARNING and NOTICE.</summary>
     public void Report(string severity, string state, string message, string? hint = null, int? position = null)
     {
-        Begin(severity is "ERROR" or "FATAL" ? 'E' : 'N').Text("S" + severity).Text("V" + severity).Text("C" + state).Text("M" + message);
+        var type = severity is "ERROR" or "FATAL" ? 'E' : 'N';
+        // Each field is a string whose first character identifies it. A zero byte ends the list.
+        Begin(type).Text("S" + severity).Text("V" + severity).Text("C" + state).Text("M" + message);
         if (position is not null)
         {
             Text(string.Create(CultureInfo.InvariantCulture, $"P{position}"));
         }
 
-        (hint is null ? this : Text("H" + hint)).Byte(0).End();
+        if (hint is not null)
+        {
+            Text("H" + hint);
+        }
+
+        Byte(0).End();
     }
 
     public Output Byte(byte value)
@@ -89,7 +96,8 @@ internal sealed class Output(Stream stream, CancellationToken closing)
     /// <summary>A value with its length in front, which is -1 for null.</summary>
     public void Value(object? value, Action<object> write)
     {
-        var start = Int32(-1)._length;
+        Int32(-1);
+        var start = _length;
         if (value is not null)
         {
             write(value);
@@ -110,14 +118,20 @@ internal sealed class Output(Stream stream, CancellationToken closing)
         _length = 0;
         _whole = 0;
         IsIntact = true;
-        _buffer = _buffer.Length > 4 * FlushBytes ? new byte[2 * FlushBytes] : _buffer;
+        if (_buffer.Length > 4 * FlushBytes)
+        {
+            // Release the memory that a large message needed.
+            _buffer = new byte[2 * FlushBytes];
+        }
     }
 
     private Span<byte> Take(int count)
     {
         if (_buffer.Length - _length < count)
         {
-            Array.Resize(ref _buffer, Math.Max(checked(_length + count), (int)Math.Min(2L * _buffer.Length, Array.MaxLength)));
+            var requiredSize = checked(_length + count);
+            var doubledSize = (int)Math.Min(2L * _buffer.Length, Array.MaxLength);
+            Array.Resize(ref _buffer, Math.Max(requiredSize, doubledSize));
         }
 
         _length += count;

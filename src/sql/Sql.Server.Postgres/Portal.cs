@@ -28,6 +28,8 @@ internal sealed record Arguments(IReadOnlyList<SqlType?> Types, IReadOnlyList<ob
 /// <param name="formats">0 for text and 1 for binary: one for each column, one for all, or none for text.</param>
 internal sealed class Portal(PgStatement statement, Arguments arguments, Cursor? rows, IReadOnlyList<ushort> formats) : IAsyncDisposable
 {
+    public const ushort BinaryFormat = 1;
+
     public PgStatement Statement => statement;
 
     public Arguments Arguments => arguments;
@@ -51,11 +53,22 @@ internal sealed class Portal(PgStatement statement, Arguments arguments, Cursor?
     /// <summary>Keeps the memory of its syntax tree and parameters reserved.</summary>
     public IDisposable? Memory { get; set; }
 
-    public static bool IsBinary(IReadOnlyList<ushort> formats, int index) => formats.Count > 0 && formats[formats.Count == 1 ? 0 : index] == 1;
+    public static bool IsBinary(IReadOnlyList<ushort> formats, int index) => formats.Count switch
+    {
+        0 => false,
+        1 => formats[0] == BinaryFormat,
+        _ => formats[index] == BinaryFormat,
+    };
 
     public ValueTask DisposeAsync()
     {
         Memory?.Dispose();
-        return rows is null || statement is PgStatement.Fetch ? ValueTask.CompletedTask : rows.DisposeAsync();
+        // FETCH only borrows the rows of a cursor.
+        if (rows is null || statement is PgStatement.Fetch)
+        {
+            return ValueTask.CompletedTask;
+        }
+
+        return rows.DisposeAsync();
     }
 }

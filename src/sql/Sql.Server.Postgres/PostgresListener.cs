@@ -79,12 +79,12 @@ internal sealed partial class PostgresListener : IAsyncDisposable
     private async Task AcceptAsync()
     {
         // Some connections beyond the limit are still read, to tell their clients why they are refused, and to let them cancel statements.
-        const int Spare = 50;
+        const int SpareConnections = 50;
         while (true)
         {
             await DescriptorReserve.RestoreAsync(DescriptorReserve.Full, _stopping.Token);
             var socket = await _sockets.AcceptAsync(_stopping.Token);
-            if (_connections.Count >= Limits.MaxConnections + Spare)
+            if (_connections.Count >= Limits.MaxConnections + SpareConnections)
             {
                 socket.Dispose();
                 continue;
@@ -101,11 +101,18 @@ internal sealed partial class PostgresListener : IAsyncDisposable
 
     private void Serve(Socket socket, int id)
     {
-        var connection = _connections[id] = new Connection(this, socket, id);
+        var connection = new Connection(this, socket, id);
+        _connections[id] = connection;
         var serving = SupervisedLoop.Ends(error => Failed(Log, error)).On(ServiceThreads.Scheduler)
             .Start(() => connection.RunAsync(_stopping.Token), _stopping.Token);
         _serving[serving] = true;
-        serving.ContinueWith(ended => (_connections.TryRemove(id, out _), _serving.TryRemove(ended, out _)), TaskScheduler.Default);
+        serving.ContinueWith(RemoveConnection, TaskScheduler.Default);
+
+        void RemoveConnection(Task completedTask)
+        {
+            _connections.TryRemove(id, out _);
+            _serving.TryRemove(completedTask, out _);
+        }
     }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The PostgreSQL listener accepts no connections for {Pause}: {Reason}")]

@@ -13,54 +13,57 @@ namespace Milena.Sql.Server.Postgres;
 internal static class PushTexts
 {
     /// <summary>
-    /// The query is in PostgreSQL's dialect if it has syntax that ksqlDB's lacks. So is one that reads a materialized view, if this dialect reads
-    /// it: the view's rows then have the types of its query.
+    /// A query uses PostgreSQL's dialect if it has syntax that ksqlDB's lacks. It also does if it reads a materialized
+    /// view and PostgreSQL's parser accepts it: the view's rows then have the types of the view's query.
     /// </summary>
     /// <exception cref="SqlException">The text is no push query, or a parameter has no value.</exception>
     public static Select Read(string text, ClientSession session, PgContext context)
     {
         var engine = session.Node.Engine;
-        var select = Parse(Substitute(text, _ => "NULL"));
+        var select = ParsePushQuery(Substitute(text, _ => "NULL"));
         var query = ViewRouter.Convert(select).View!;
         if (!query.IsPostgres && !ReadsView(query, context))
         {
-            return Parse(Bound(text, context.Parameters));
+            return ParsePushQuery(Bound(text, context.Parameters));
         }
 
         var bound = Substitute(text, number => PostgresLiteralOf(number, context));
         query = ViewRouter.Convert(select with { View = null, Text = bound }).View! with { IsPostgres = true };
         return select with { View = ViewCommands.InSession(query, session), HasExactTypes = true, Text = bound };
 
-        Select Parse(string push)
+        Select ParsePushQuery(string push)
         {
-            if (engine.Parse(push) is not [Select { Expression: null } one])
+            if (engine.Parse(push) is not [Select { Expression: null } parsed])
             {
                 throw SqlError.Of(SqlError.SyntaxError, "EMIT belongs to a SELECT");
             }
 
-            return one;
+            return parsed;
         }
     }
 
     /// <exception cref="SqlException">A parameter has no value, or stands where ksqlDB's dialect takes no literal.</exception>
     private static string Bound(string text, PgParameters parameters)
     {
-        var places = PgLexer.Read(text).FindAll(token => token.Kind == TokenKind.Parameter);
+        var placeholders = PgLexer.Read(text).FindAll(token => token.Kind == TokenKind.Parameter);
         var marked = text.ToCharArray();
-        foreach (var place in places)
+        foreach (var placeholder in placeholders)
         {
-            "?".PadRight(place.End - place.Start).CopyTo(marked.AsSpan(place.Start));
+            "?".PadRight(placeholder.End - placeholder.Start).CopyTo(marked.AsSpan(placeholder.Start));
         }
 
         // The dialects differ in quotes and comments. A value within one of these could end it, and be read as SQL.
-        if (!Lexer.Read(new string(marked)).Where(token => token.Is("?")).Select(token => token.Start)
-            .SequenceEqual(places.Select(place => place.Start)))
+        var ksqlPositions = Lexer.Read(new string(marked)).Where(token => token.Is("?")).Select(token => token.Start);
+        if (!ksqlPositions.SequenceEqual(placeholders.Select(placeholder => placeholder.Start)))
         {
             throw SqlError.Of(SqlError.SyntaxError, "the parameters of a query with EMIT must be $1, $2 and so on, outside of quotes");
         }
 
-        return Substitute(
-            text, number => LiteralOf(parameters.TypeOf(number) ?? parameters.Infer(number, SqlType.String), parameters.ValueOf(number)));
+        return Substitute(text, number =>
+        {
+            var type = parameters.TypeOf(number) ?? parameters.Infer(number, SqlType.String);
+            return LiteralOf(type, parameters.ValueOf(number));
+        });
     }
 
     private static bool ReadsView(ViewQuery query, PgContext context)
@@ -80,33 +83,31 @@ internal static class PushTexts
     private static string PostgresLiteralOf(int number, PgContext context)
     {
         var type = context.Parameters.TypeOf(number) ?? context.Parameters.Infer(number, SqlType.String);
-        var text = context.Parameters.ValueOf(number) is { } value
-            ? $"'{PgText.Format(value, type, context).Replace("'", "''", StringComparison.Ordinal)}'"
-            : "NULL";
-        // A text gets the type that its place asks for.
+        var value = context.Parameters.ValueOf(number);
+        var text = value is null ? "NULL" : QuoteLiteral(PgText.Format(value, type, context));
+        // A string literal has no cast, so that its type is inferred from the expression around it.
         return type == SqlType.String ? $"({text})" : $"CAST({text} AS {PgTypes.Display(type)})";
     }
 
-    private static string Substitute(string text, Func<int, string> literalOf)
+    private static string Substitute(string text, Func<int, string> formatLiteral)
     {
         var bound = new StringBuilder();
         var end = 0;
-        foreach (var place in PgLexer.Scan(text).Where(token => token.Kind == TokenKind.Parameter))
+        foreach (var placeholder in PgLexer.Scan(text).Where(token => token.Kind == TokenKind.Parameter))
         {
-            if (!ushort.TryParse(place.Text, CultureInfo.InvariantCulture, out var read) || read <= 0)
+            if (!ushort.TryParse(placeholder.Text, CultureInfo.InvariantCulture, out var number) || number <= 0)
             {
-                throw SqlError.Of(SqlError.UndefinedParameter, $"there is no parameter ${place.Text}");
+                throw SqlError.Of(SqlError.UndefinedParameter, $"there is no parameter ${placeholder.Text}");
             }
 
-            var number = read;
-            bound.Append(text, end, place.Start - end).Append(' ').Append(literalOf(number)).Append(' ');
+            bound.Append(text, end, placeholder.Start - end).Append(' ').Append(formatLiteral(number)).Append(' ');
             if (bound.Length > PostgresListener.Limits.MaxBodyBytes)
             {
                 throw SqlError.Of(
                     SqlError.ProgramLimitExceeded, $"with its parameters, a query may have {PostgresListener.Limits.MaxBodyBytes} characters");
             }
 
-            end = place.End;
+            end = placeholder.End;
         }
 
         return bound.Append(text, end, text.Length - end).ToString();
@@ -123,9 +124,14 @@ internal static class PushTexts
             "int4" or "int8" or "float8" or "bool" or "date" or "timestamp" => type,
             _ => throw SqlError.Of(SqlError.FeatureNotSupported, $"a query with EMIT takes no parameter of type {PgTypes.Display(type)}"),
         };
-        var text = value is PreciseTime ? throw SqlError.Of(SqlError.FeatureNotSupported, "a query with EMIT takes times in whole milliseconds")
-            : value is null ? "NULL"
-            : $"'{Values.TextOf(value, cast).Replace("'", "''", StringComparison.Ordinal)}'";
+        if (value is PreciseTime)
+        {
+            throw SqlError.Of(SqlError.FeatureNotSupported, "a query with EMIT takes times in whole milliseconds");
+        }
+
+        var text = value is null ? "NULL" : QuoteLiteral(Values.TextOf(value, cast));
         return $"CAST({text} AS {cast})";
     }
+
+    private static string QuoteLiteral(string text) => $"'{text.Replace("'", "''", StringComparison.Ordinal)}'";
 }

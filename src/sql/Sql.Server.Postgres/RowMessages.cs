@@ -31,9 +31,7 @@ internal static class RowMessages
     /// <param name="begin">Begins the message of a row: DataRow, or CopyData of a binary COPY, which has the same body.</param>
     public static Action<object?[]> Rows(Output output, Cursor rows, IReadOnlyList<ushort> formats, Action begin)
     {
-        var writers = rows.Columns.Select((column, index) => Portal.IsBinary(formats, index)
-            ? BinaryValues.WriterOf(output, column.Type, rows.Context)
-            : value => output.Utf8(PgText.Format(value, column.Type, rows.Context))).ToArray();
+        var writers = rows.Columns.Select(CreateValueWriter).ToArray();
         return row =>
         {
             begin();
@@ -45,5 +43,15 @@ internal static class RowMessages
 
             output.End();
         };
+
+        Action<object> CreateValueWriter(ResultColumn column, int index)
+        {
+            if (Portal.IsBinary(formats, index))
+            {
+                return BinaryValues.WriterOf(output, column.Type, rows.Context);
+            }
+
+            return value => output.Utf8(PgText.Format(value, column.Type, rows.Context));
+        }
     }
 }

@@ -28,7 +28,7 @@ internal sealed partial record SessionSettings(
 
     private static readonly string[] Levels = ["read uncommitted", "read committed", "repeatable read", "serializable"];
 
-    /// <summary>Every query needs them, and they seldom change.</summary>
+    /// <summary>Cached, because every query needs these settings and they seldom change.</summary>
     private (object? Source, IReadOnlyDictionary<string, string> Values) _ofQueries;
 
     /// <summary>The settings whose values a client is sent at the start and after each change.</summary>
@@ -65,29 +65,51 @@ internal sealed partial record SessionSettings(
             throw SqlError.Of(SqlError.FeatureNotSupported, "replication is not supported");
         }
 
-        var all = KnownParameters.All.Add("session_authorization", user);
-        var settings = new SessionSettings(all, all, all);
-        var options = Option().Matches(startup.GetValueOrDefault("options") ?? "")
-            .Select(option => KeyValuePair.Create(option.Groups[1].Value.Replace('-', '_'), Escape().Replace(option.Groups[2].Value, "$1")));
-        foreach (var (name, value) in options.Concat(startup)
-            .Where(option => option.Key is not ("user" or "database" or "options" or "replication")))
+        var defaults = KnownParameters.All.Add("session_authorization", user);
+        var settings = new SessionSettings(defaults, defaults, defaults);
+        var options = Option().Matches(startup.GetValueOrDefault("options") ?? "").Select(ParseStartupOption);
+        var proposedSettings = options.Concat(startup)
+            .Where(option => option.Key is not ("user" or "database" or "options" or "replication"));
+        foreach (var (name, value) in proposedSettings)
         {
             settings = settings.WithProposed(name, value);
         }
 
-        var initial = Dumps.IsDump(settings["application_name"]) ? settings.Lasting.SetItems(Dumps.Version) : settings.Lasting;
+        var initial = settings.Lasting;
+        if (Dumps.IsDump(settings["application_name"]))
+        {
+            initial = initial.SetItems(Dumps.Version);
+        }
+
         return new SessionSettings(initial, initial, initial).AfterTransaction();
     }
 
     /// <summary>A duration such as 500, 500ms, 30s or 2min; a bare number is in milliseconds.</summary>
-    /// <exception cref="SqlException">The text is none.</exception>
+    /// <exception cref="SqlException">The text is not a duration.</exception>
     public static TimeSpan DurationOf(string name, string text)
     {
         var parts = Duration().Match(text);
-        var unit = parts.Groups[2].Value switch { "us" => 0.001, "s" => 1000, "min" => 60_000, "h" => 3_600_000, "d" => 86_400_000, _ => 1 };
-        return parts.Success && double.Parse(parts.Groups[1].Value, CultureInfo.InvariantCulture) * unit is <= int.MaxValue and var ms
-            ? TimeSpan.FromMilliseconds(Math.Ceiling(ms))
-            : throw Invalid(name, text);
+        if (!parts.Success)
+        {
+            throw Invalid(name, text);
+        }
+
+        var unitMs = parts.Groups[2].Value switch
+        {
+            "us" => 0.001,
+            "s" => 1000,
+            "min" => 60_000,
+            "h" => 3_600_000,
+            "d" => 86_400_000,
+            _ => 1,
+        };
+        var milliseconds = double.Parse(parts.Groups[1].Value, CultureInfo.InvariantCulture) * unitMs;
+        if (milliseconds > int.MaxValue)
+        {
+            throw Invalid(name, text);
+        }
+
+        return TimeSpan.FromMilliseconds(Math.Ceiling(milliseconds));
     }
 
     public static bool FlagOf(string name, string text) => text.ToUpperInvariant() switch
@@ -98,10 +120,12 @@ internal sealed partial record SessionSettings(
     };
 
     /// <summary>The warning about a name that is meant for queries; null for none. Applications keep their own values under other names.</summary>
-    public static string? Check(string name) =>
-        KnownSettings.Has(name) || (name.Contains('.', StringComparison.Ordinal) && KnownSettings.Session.IsMistyped(name))
-            ? KnownSettings.Session.Check(name)
-            : null;
+    public static string? Check(string name)
+    {
+        var isMeantForQueries = KnownSettings.Has(name)
+            || (name.Contains('.', StringComparison.Ordinal) && KnownSettings.Session.IsMistyped(name));
+        return isMeantForQueries ? KnownSettings.Session.Check(name) : null;
+    }
 
     public static SqlException Unknown(string name) => SqlError.Of(SqlError.UndefinedObject, $"unrecognized configuration parameter \"{name}\"");
 
@@ -110,21 +134,23 @@ internal sealed partial record SessionSettings(
     public SessionSettings With(string name, string? value, bool isLocal)
     {
         // As in PostgreSQL, applications may keep values of their own under names with a dot.
-        if (!Current.TryGetKey(name, out var known) && !name.Contains('.', StringComparison.Ordinal) && !KnownSettings.Has(name))
+        if (!Current.TryGetKey(name, out var canonicalName) && !name.Contains('.', StringComparison.Ordinal) && !KnownSettings.Has(name))
         {
             throw Unknown(name);
         }
 
-        if (Current.Count >= MaxNames && !Current.ContainsKey(name) || name.Length + value?.Length > MaxLength)
+        var hasTooManyNames = Current.Count >= MaxNames && !Current.ContainsKey(name);
+        var isTooLong = value is not null && name.Length + value.Length > MaxLength;
+        if (hasTooManyNames || isTooLong)
         {
             throw SqlError.Of(SqlError.ProgramLimitExceeded, $"a session may have {MaxNames} settings of {MaxLength} characters each");
         }
 
-        value = value is null ? Initial.GetValueOrDefault(known) : Checked(known, value);
-        return this with { Lasting = isLocal ? Lasting : Changed(Lasting), Current = Changed(Current) };
+        value = value is null ? Initial.GetValueOrDefault(canonicalName) : Checked(canonicalName, value);
+        return this with { Lasting = isLocal ? Lasting : ApplyChange(Lasting), Current = ApplyChange(Current) };
 
-        ImmutableDictionary<string, string> Changed(ImmutableDictionary<string, string> all) =>
-            value is null ? all.Remove(known) : all.SetItem(known, value);
+        ImmutableDictionary<string, string> ApplyChange(ImmutableDictionary<string, string> settings) =>
+            value is null ? settings.Remove(canonicalName) : settings.SetItem(canonicalName, value);
     }
 
     public SettingInfo Describe(string name) => new(
@@ -148,30 +174,53 @@ internal sealed partial record SessionSettings(
             throw SqlError.Of(States.FixedSetting, $"parameter \"{name}\" cannot be changed");
         }
 
-        var word = value.ToLowerInvariant();
-        var spelled = name switch
-        {
-            TimeZone => PgZones.NameOfSetting(value),
-            PgStyles.DateStyle or PgStyles.IntervalStyle or PgStyles.ByteaOutput or PgStyles.ExtraFloatDigits =>
-                PgStyles.Checked(name, value, Current[name]) ?? throw Invalid(name, value),
-            Isolation or DefaultPrefix + Isolation => Levels.Contains(word) ? word : throw Invalid(name, value),
-            "role" when word == "none" => word,
-            "session_authorization" or "role" => value == Current["session_authorization"]
-                ? value
-                : throw SqlError.Of(SqlError.InsufficientPrivilege, "a session cannot change its user; connect again as that user"),
-            _ when KnownParameters.IsFlag(name) => FlagOf(name, value) ? "on" : "off",
-            _ => value,
-        };
+        var normalized = NormalizeValue(name, value);
         if (KnownParameters.All.ContainsKey(name) && name.EndsWith("_timeout", StringComparison.Ordinal))
         {
             DurationOf(name, value);
         }
 
-        return !KnownParameters.Fixed.TryGetValue(name, out var only) ? spelled
-            : Plain(spelled) == Plain(only) || (name, Plain(value)) is ("client_encoding", "UNICODE" or "SQLASCII") ? only
-            : throw SqlError.Of(SqlError.FeatureNotSupported, $"parameter \"{name}\" can only be \"{only}\"");
+        if (!KnownParameters.Fixed.TryGetValue(name, out var fixedValue))
+        {
+            return normalized;
+        }
 
-        static string Plain(string text) => string.Concat(text.Where(char.IsLetterOrDigit)).ToUpperInvariant();
+        var isCompatibleEncoding = name == "client_encoding" && ToComparisonKey(value) is "UNICODE" or "SQLASCII";
+        if (isCompatibleEncoding || ToComparisonKey(normalized) == ToComparisonKey(fixedValue))
+        {
+            return fixedValue;
+        }
+
+        throw SqlError.Of(SqlError.FeatureNotSupported, $"parameter \"{name}\" can only be \"{fixedValue}\"");
+    }
+
+    private string NormalizeValue(string name, string value)
+    {
+        var lowerCase = value.ToLowerInvariant();
+        return name switch
+        {
+            TimeZone => PgZones.NameOfSetting(value),
+            PgStyles.DateStyle or PgStyles.IntervalStyle or PgStyles.ByteaOutput or PgStyles.ExtraFloatDigits =>
+                PgStyles.Checked(name, value, Current[name]) ?? throw Invalid(name, value),
+            Isolation or DefaultPrefix + Isolation when Levels.Contains(lowerCase) => lowerCase,
+            Isolation or DefaultPrefix + Isolation => throw Invalid(name, value),
+            "role" when lowerCase == "none" => lowerCase,
+            "session_authorization" or "role" when value == Current["session_authorization"] => value,
+            "session_authorization" or "role" => throw SqlError.Of(
+                SqlError.InsufficientPrivilege, "a session cannot change its user; connect again as that user"),
+            _ when KnownParameters.IsFlag(name) => FlagOf(name, value) ? "on" : "off",
+            _ => value,
+        };
+    }
+
+    private static string ToComparisonKey(string text) =>
+        string.Concat(text.Where(char.IsLetterOrDigit)).ToUpperInvariant();
+
+    private static KeyValuePair<string, string> ParseStartupOption(Match option)
+    {
+        var name = option.Groups[1].Value.Replace('-', '_');
+        var value = Escape().Replace(option.Groups[2].Value, "$1");
+        return KeyValuePair.Create(name, value);
     }
 
     /// <summary>Clients propose their own encoding and date style when they connect, and follow those that the server reports.</summary>

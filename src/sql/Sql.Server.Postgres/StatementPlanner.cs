@@ -57,14 +57,15 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
         {
             var prepared = TargetOf(execute);
             var values = ValuesOf(execute, ContextOf(arguments.Create(), cancellation)).Select(value => value.Evaluate([]));
-            (statement, arguments) = (prepared.Statement, new Arguments(prepared.Types, [.. values]));
+            arguments = new Arguments(prepared.Types, [.. values]);
+            statement = prepared.Statement;
         }
 
         return statement switch
         {
-            Returning => new Portal(statement, arguments, await OpenAsync(statement, arguments, cancellation), formats ?? []),
-            Fetch { Skips: false } fetch => new Portal(fetch, arguments, CursorOf(fetch.Name), formats ?? session.PortalOf(fetch.Name).Formats),
-            Pull or Push or Show or ExplainPlan =>
+            Fetch { Skips: false } fetch =>
+                new Portal(fetch, arguments, CursorOf(fetch.Name), formats ?? session.PortalOf(fetch.Name).Formats),
+            Returning or Pull or Push or Show or ExplainPlan =>
                 new Portal(statement, arguments, await OpenAsync(statement, arguments, cancellation), formats ?? []),
             _ => new Portal(statement, arguments, rows: null, []),
         };
@@ -73,7 +74,7 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
     /// <summary>Plans a query. Its rows may be read by later statements, after <paramref name="cancellation"/> has lost its meaning.</summary>
     public async Task<Cursor> OpenAsync(PgStatement query, Arguments arguments, CancellationToken cancellation)
     {
-        if (!session.IsInBlock && (query is Push || (query is Pull asked && session.HasRowsFor(asked.Select))))
+        if (!session.IsInBlock && MayReadPendingRows(query))
         {
             // Without BEGIN, a query sees what the statements before it have inserted. An error can then no longer drop these rows.
             await session.WriteRowsAsync(cancellation);
@@ -103,25 +104,13 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
                 return new Cursor(ExplainPlan.Columns, await new ViewCommands(session).ExplainAsync(explain, context), context, ending);
             }
 
-            if (query is not Push push)
+            if (query is Push push)
             {
-                var (columns, rows) = Shown((Show)query);
-                return new Cursor(columns, rows, context, ending);
+                return await OpenPushQueryAsync(push, context, ending);
             }
 
-            var stream = await Api.QueryEndpoint.RequestAsync(
-                session.Node, push.Text, session.Settings.OfQueries, session.Rights, ending.Token, PushTexts.Read(push.Text, session, context));
-            var changes = stream.Rows.Select(row => row.Values);
-            var cursor = new Cursor([.. stream.Columns.Select(Shown)], stream.Limit is { } limit ? changes.Take(limit) : changes, context, ending)
-            {
-                IsPush = true,
-                IsEndless = stream.Limit is null,
-                Dropped = stream.Dropped,
-                Access = stream.Access,
-            };
-            // From its first move on, the query counts against ksql.max.push.queries, and SHOW QUERIES lists it.
-            _ = cursor.HasNextAsync();
-            return cursor;
+            var (columns, rows) = Shown((Show)query);
+            return new Cursor(columns, rows, context, ending);
         }
         catch
         {
@@ -153,11 +142,45 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
             case Insert insert:
                 await new Insertion(session, this, insert).DescribeAsync(context);
                 return null;
+            case Declare declare:
+                await DescribeAsync(declare.Query, context);
+                return null;
+            case Copy copy:
+                await DescribeAsync(copy.Query, context);
+                return null;
             default:
-                var query = (statement as Declare)?.Query ?? (statement as Copy)?.Query;
-                _ = query is null ? null : await DescribeAsync(query, context);
                 return null;
         }
+    }
+
+    private bool MayReadPendingRows(PgStatement query) => query switch
+    {
+        Push => true,
+        Pull pull => session.HasRowsFor(pull.Select),
+        _ => false,
+    };
+
+    private async Task<Cursor> OpenPushQueryAsync(Push push, PgContext context, CancellationTokenSource ending)
+    {
+        var select = PushTexts.Read(push.Text, session, context);
+        var stream = await Api.QueryEndpoint.RequestAsync(
+            session.Node, push.Text, session.Settings.OfQueries, session.Rights, ending.Token, select);
+        var changes = stream.Rows.Select(row => row.Values);
+        if (stream.Limit is { } limit)
+        {
+            changes = changes.Take(limit);
+        }
+
+        var cursor = new Cursor([.. stream.Columns.Select(Shown)], changes, context, ending)
+        {
+            IsPush = true,
+            IsEndless = stream.Limit is null,
+            Dropped = stream.Dropped,
+            Access = stream.Access,
+        };
+        // Start the query now, so that it counts against ksql.max.push.queries and SHOW QUERIES lists it.
+        _ = cursor.HasNextAsync();
+        return cursor;
     }
 
     private static List<ResultColumn> ColumnsOf(PullQueries.PullQueryResult response) =>
@@ -185,14 +208,14 @@ internal sealed class StatementPlanner(ClientSession session, TopicSampler sampl
         if (show.Name is not { } name)
         {
             var all = session.SettingNames.Select(item => new object?[] { item, session.Setting(item), null }).ToList();
-            return ([Text("name"), Text("setting"), Text("description")], all.ToAsyncEnumerable());
+            return ([CreateTextColumn("name"), CreateTextColumn("setting"), CreateTextColumn("description")], all.ToAsyncEnumerable());
         }
 
         object?[][] rows = [[session.Setting(name) ?? throw SessionSettings.Unknown(name)]];
-        session.Settings.Current.TryGetKey(name, out var spelled);
-        return ([Text(spelled)], rows.ToAsyncEnumerable());
+        session.Settings.Current.TryGetKey(name, out var canonicalName);
+        return ([CreateTextColumn(canonicalName)], rows.ToAsyncEnumerable());
 
-        static ResultColumn Text(string column) => new(column, SqlType.String);
+        static ResultColumn CreateTextColumn(string column) => new(column, SqlType.String);
     }
 
     private Prepared TargetOf(Execute execute) => session.StatementOf(execute.Name) switch

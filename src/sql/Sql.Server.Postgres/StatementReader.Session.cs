@@ -22,10 +22,10 @@ internal sealed partial class StatementReader
             Skip("ONLY");
             var table = RelationName();
             Skip("*");
-            return new Pull(ParseSelect($"TABLE {(table.Schema is null ? "" : PgNames.Quoted(table.Schema) + ".")}{PgNames.Quoted(table.Name)}"));
+            var schema = table.Schema is null ? "" : PgNames.Quoted(table.Schema) + ".";
+            return new Pull(ParseSelect($"TABLE {schema}{PgNames.Quoted(table.Name)}"));
         });
-        var isWeak = TryTake("IN") && (TryTake("ACCESS", "SHARE") || TryTake("ROW", "SHARE") || TryTake("ROW", "EXCLUSIVE"));
-        if (!isWeak)
+        if (!TryTake("IN") || !TryTakeWeakLockMode())
         {
             throw Rejected(
                 SqlError.FeatureNotSupported,
@@ -36,6 +36,9 @@ internal sealed partial class StatementReader
         Skip("NOWAIT");
         return new LockTables(tables);
     }
+
+    private bool TryTakeWeakLockMode() =>
+        TryTake("ACCESS", "SHARE") || TryTake("ROW", "SHARE") || TryTake("ROW", "EXCLUSIVE");
 
     private Finish ReadFinish(bool commits)
     {
@@ -50,7 +53,11 @@ internal sealed partial class StatementReader
     /// <summary>The only constraints are primary keys, where a new row replaces the old one. So there is no check to defer.</summary>
     private Nothing ReadSetConstraints()
     {
-        _ = TryTake("ALL") ? null : List(RelationName);
+        if (!TryTake("ALL"))
+        {
+            List(RelationName);
+        }
+
         OneOf("DEFERRED", "IMMEDIATE");
         return new Nothing("SET CONSTRAINTS");
     }

@@ -17,6 +17,16 @@ internal sealed partial class StatementReader : PgParser
     /// <summary>What ksqlDB's dialect has after SHOW, where PostgreSQL's has a setting.</summary>
     private static readonly string[] Lists = ["STREAMS", "TABLES", "TOPICS", "QUERIES", "CONNECTORS", "FUNCTIONS", "TYPES", "PROPERTIES"];
 
+    private static readonly (string[] Words, string Name)[] SettingPhrases =
+    [
+        (["TIME", "ZONE"], SessionSettings.TimeZone),
+        (["TRANSACTION", "ISOLATION", "LEVEL"], SessionSettings.Isolation),
+        (["SESSION", "AUTHORIZATION"], "session_authorization"),
+        (["XML", "OPTION"], "xmloption"),
+        (["NAMES"], "client_encoding"),
+        (["SCHEMA"], "search_path"),
+    ];
+
     private StatementReader(string text)
         : base(text)
     {
@@ -39,18 +49,24 @@ internal sealed partial class StatementReader : PgParser
             return ReadQuery(Tokens.Count - 1);
         }
 
-        if (ViewCommands.Read(Text, Tokens) is { } ofView)
+        if (ViewCommands.Read(Text, Tokens) is { } viewStatement)
         {
             At = Tokens.Count - 1;
-            return ofView;
+            return viewStatement;
         }
 
-        if (Current.Kind != TokenKind.Word || Unsupported.Contains(Current.Text))
+        if (Current.Kind != TokenKind.Word)
         {
-            throw Current.Kind == TokenKind.Word ? Missing(Current.Text) : Wrong();
+            throw Wrong();
         }
 
-        if (Current.Is("DESCRIBE") || Current.Is("LIST") || (Current.Is("SHOW") && Array.Exists(Lists, list => Peek(1).Is(list))))
+        if (Unsupported.Contains(Current.Text))
+        {
+            throw Missing(Current.Text);
+        }
+
+        var isKsqlShow = Current.Is("SHOW") && Array.Exists(Lists, list => Peek(1).Is(list));
+        if (Current.Is("DESCRIBE") || Current.Is("LIST") || isKsqlShow)
         {
             throw SqlError.Of(
                 SqlError.FeatureNotSupported,
@@ -58,37 +74,56 @@ internal sealed partial class StatementReader : PgParser
                     + @"tables and topics; psql has \d, \d NAME and \dv topics.*");
         }
 
+        return ReadCommand();
+    }
+
+    private PgStatement ReadCommand()
+    {
         var word = Take().Text;
         switch (word)
         {
             case "CREATE" or "DROP" or "ALTER" or "TERMINATE" or "PAUSE" or "RESUME":
             case "INSERT" when Emits(Tokens.Count - 1):
-                var kind = Tokens.Take(5).FirstOrDefault(token => token.Is("STREAM") || token.Is("TABLE") || token.Is("TYPE")).Text;
-                At = Tokens.Count - 1;
-                return new Define(Text, word == "INSERT" ? "INSERT 0 0" : $"{word} {kind}".TrimEnd());
+                return ReadKsqlDefinition(word);
             case "INSERT":
                 return ReadInsert();
             case "COPY":
                 return ReadCopy();
+            case "SET" when !Peek().Is(".") && TryTake("CONSTRAINTS"):
+                return ReadSetConstraints();
             case "SET":
-                return !Peek().Is(".") && TryTake("CONSTRAINTS") ? ReadSetConstraints() : ReadSet();
+                return ReadSet();
             case "LOCK":
                 return ReadLock();
+            case "RESET" when TryTake("ALL"):
+                return new ResetAll();
             case "RESET":
-                return TryTake("ALL") ? new ResetAll() : new SetValues([(SettingName(), null)], IsLocal: false, "RESET");
+                return new SetValues([(SettingName(), null)], IsLocal: false, "RESET");
             case "SHOW":
                 return new Show(TryTake("ALL") ? null : SettingName());
+            case "DISCARD" when TryTake("ALL"):
+                return new DiscardAll();
             case "DISCARD":
-                return TryTake("ALL") ? new DiscardAll() : new Nothing($"DISCARD {OneOf("PLANS", "SEQUENCES", "TEMP", "TEMPORARY")}");
+                return new Nothing($"DISCARD {OneOf("PLANS", "SEQUENCES", "TEMP", "TEMPORARY")}");
             case "UNLISTEN":
-                _ = TryTake("*") ? null : Name();
+                if (!TryTake("*"))
+                {
+                    Name();
+                }
+
                 return new Nothing(word);
             case "BEGIN" or "START":
                 Skip("TRANSACTION", "WORK");
-                return new Begin(new SetValues(Modes(""), IsLocal: true, word == "BEGIN" ? word : "START TRANSACTION"));
+                var tag = word == "BEGIN" ? word : "START TRANSACTION";
+                return new Begin(new SetValues(Modes(""), IsLocal: true, tag));
             case "COMMIT" or "END" or "ROLLBACK" or "ABORT":
                 Skip("TRANSACTION", "WORK");
-                return word == "ROLLBACK" && TryTake("TO") ? new RollbackTo(NameAfter("SAVEPOINT")) : ReadFinish(word is "COMMIT" or "END");
+                if (word == "ROLLBACK" && TryTake("TO"))
+                {
+                    return new RollbackTo(NameAfter("SAVEPOINT"));
+                }
+
+                return ReadFinish(commits: word is "COMMIT" or "END");
             case "SAVEPOINT":
                 return new Savepoint(Name());
             case "RELEASE":
@@ -102,10 +137,7 @@ internal sealed partial class StatementReader : PgParser
             case "PREPARE" when Current.Is("TRANSACTION") && Peek().Kind == TokenKind.Text:
                 throw Missing("a two-phase commit");
             case "PREPARE":
-                var name = Name();
-                var types = ListInParentheses(Type);
-                Expect("AS");
-                return new Prepare(name, types, TryTake("INSERT") ? ReadInsert() : ReadQuery(Tokens.Count - 1), Text.Length);
+                return ReadPrepare();
             case "EXECUTE":
                 return new Execute(Name(), ListInParentheses(Expression));
             case "DEALLOCATE":
@@ -115,6 +147,30 @@ internal sealed partial class StatementReader : PgParser
                 At--;
                 throw Wrong();
         }
+    }
+
+    private Define ReadKsqlDefinition(string command)
+    {
+        At = Tokens.Count - 1;
+        if (command == "INSERT")
+        {
+            return new Define(Text, "INSERT 0 0");
+        }
+
+        // The longest start is CREATE OR REPLACE SOURCE STREAM.
+        const int MaxLeadingWords = 5;
+        var kind = Tokens.Take(MaxLeadingWords)
+            .FirstOrDefault(token => token.Is("STREAM") || token.Is("TABLE") || token.Is("TYPE"));
+        return new Define(Text, $"{command} {kind.Text}".TrimEnd());
+    }
+
+    private Prepare ReadPrepare()
+    {
+        var name = Name();
+        var types = ListInParentheses(Type);
+        Expect("AS");
+        var statement = TryTake("INSERT") ? ReadInsert() : ReadQuery(Tokens.Count - 1);
+        return new Prepare(name, types, statement, Text.Length);
     }
 
     /// <param name="end">The index of the token behind the query.</param>
@@ -138,66 +194,151 @@ internal sealed partial class StatementReader : PgParser
         Expect("INTO");
         var target = RelationName();
         var columns = IsQuery ? [] : ListInParentheses(Name);
-        var insert = TryTake("VALUES") ? new Insert(target, columns, List(Row), null) : new Insert(target, columns, [], Selection());
-        return Current.Is("ON") ? throw Missing("ON CONFLICT")
-            : !TryTake("RETURNING") ? insert
-            : insert.Query is null ? new Returning(insert, List(Item))
-            : throw Missing("RETURNING after INSERT … SELECT");
+        Insert insert;
+        if (TryTake("VALUES"))
+        {
+            insert = new Insert(target, columns, List(ReadInsertRow), Query: null);
+        }
+        else
+        {
+            insert = new Insert(target, columns, Rows: [], Selection());
+        }
 
-        // Columns have no defaults but null.
-        IReadOnlyList<Expression> Row() =>
-            Current.Is("(") ? ListInParentheses(() => TryTake("DEFAULT") ? new Literal(null) : Expression()) : throw Wrong();
+        if (Current.Is("ON"))
+        {
+            throw Missing("ON CONFLICT");
+        }
+
+        if (!TryTake("RETURNING"))
+        {
+            return insert;
+        }
+
+        if (insert.Query is not null)
+        {
+            throw Missing("RETURNING after INSERT … SELECT");
+        }
+
+        return new Returning(insert, List(Item));
+    }
+
+    private List<Expression> ReadInsertRow()
+    {
+        if (!Current.Is("("))
+        {
+            throw Wrong();
+        }
+
+        // The default of every column is null.
+        return ListInParentheses(() => TryTake("DEFAULT") ? new Literal(null) : Expression());
     }
 
     private Copy ReadCopy()
     {
-        PgStatement query;
-        if (TryTake("("))
+        var query = ReadCopySource();
+        if (Current.Is("FROM"))
         {
-            var end = At;
-            var depth = 1;
-            while (Tokens[end].Kind != TokenKind.End && (depth += Tokens[end].Is("(") ? 1 : Tokens[end].Is(")") ? -1 : 0) > 0)
-            {
-                end++;
-            }
-
-            query = ReadQuery(end);
-            Expect(")");
-        }
-        else
-        {
-            var source = RelationName();
-            var columns = ListInParentheses(Name);
-            var items = columns.Count == 0 ? "*" : string.Join(", ", columns.Select(PgNames.Quoted));
-            var schema = source.Schema is null ? "" : PgNames.Quoted(source.Schema) + ".";
-            query = new Pull(ParseSelect($"SELECT {items} FROM {schema}{PgNames.Quoted(source.Name)}"));
+            throw Missing("COPY FROM");
         }
 
         if (!TryTake("TO", "STDOUT"))
         {
-            throw Current.Is("FROM") ? Missing("COPY FROM") : Current.Is("TO") ? Missing("COPY to a file or program of the server") : Wrong();
+            throw Current.Is("TO") ? Missing("COPY to a file or program of the server") : Wrong();
         }
 
         Skip("WITH");
-        var options = ListInParentheses(() => (Name: Label(), Values: Current.Is(",") || Current.Is(")") ? ["on"] : CopyValues()));
-        // The older syntax, which psql's \copy and many programs write.
+        var options = ListInParentheses(() => (Name: Label(), Values: ReadCopyOptionValues()));
         while (Current.Kind == TokenKind.Word)
         {
-            options.Add(
-                TryTake("FORCE", "QUOTE") ? ("force_quote", TryTake("*") ? ["*"] : List(Name))
-                : Current.Is("CSV") || Current.Is("BINARY") ? ("format", [Label()])
-                : TryTake("HEADER") ? ("header", ["on"])
-                : (Label(), [ValueAfter("AS")]));
+            options.Add(ReadLegacyCopyOption());
         }
 
-        if (options.CountBy(option => option.Name).Any(same => same.Value > 1))
+        if (options.CountBy(option => option.Name).Any(occurrences => occurrences.Value > 1))
         {
             throw Rejected(SqlError.SyntaxError, "conflicting or redundant options");
         }
 
-        return new Copy(query, new CopyFormat(options.ToDictionary(option => option.Name, option => (IReadOnlyList<string>)option.Values)));
+        var valuesByName = options.ToDictionary(option => option.Name, option => (IReadOnlyList<string>)option.Values);
+        return new Copy(query, new CopyFormat(valuesByName));
+    }
 
-        List<string> CopyValues() => TryTake("*") ? ["*"] : Current.Is("(") ? ListInParentheses(Name) : [PlainValue()];
+    private PgStatement ReadCopySource()
+    {
+        if (TryTake("("))
+        {
+            var query = ReadQuery(FindEndOfCopyQuery());
+            Expect(")");
+            return query;
+        }
+
+        var source = RelationName();
+        var columns = ListInParentheses(Name);
+        var items = columns.Count == 0 ? "*" : string.Join(", ", columns.Select(PgNames.Quoted));
+        var schema = source.Schema is null ? "" : PgNames.Quoted(source.Schema) + ".";
+        return new Pull(ParseSelect($"SELECT {items} FROM {schema}{PgNames.Quoted(source.Name)}"));
+    }
+
+    /// <returns>The index of the closing parenthesis, or of the end token if it is missing.</returns>
+    private int FindEndOfCopyQuery()
+    {
+        var end = At;
+        var depth = 1;
+        while (Tokens[end].Kind != TokenKind.End)
+        {
+            if (Tokens[end].Is("("))
+            {
+                depth++;
+            }
+            else if (Tokens[end].Is(")"))
+            {
+                depth--;
+            }
+
+            if (depth == 0)
+            {
+                break;
+            }
+
+            end++;
+        }
+
+        return end;
+    }
+
+    private List<string> ReadCopyOptionValues()
+    {
+        if (Current.Is(",") || Current.Is(")"))
+        {
+            return ["on"];
+        }
+
+        if (TryTake("*"))
+        {
+            return ["*"];
+        }
+
+        return Current.Is("(") ? ListInParentheses(Name) : [PlainValue()];
+    }
+
+    /// <summary>Reads the older syntax without parentheses, which psql's \copy and many programs write.</summary>
+    private (string Name, List<string> Values) ReadLegacyCopyOption()
+    {
+        if (TryTake("FORCE", "QUOTE"))
+        {
+            return ("force_quote", TryTake("*") ? ["*"] : List(Name));
+        }
+
+        if (Current.Is("CSV") || Current.Is("BINARY"))
+        {
+            return ("format", [Label()]);
+        }
+
+        if (TryTake("HEADER"))
+        {
+            return ("header", ["on"]);
+        }
+
+        return (Label(), [ValueAfter("AS")]);
     }
 
     private SetValues ReadSet()
@@ -208,7 +349,11 @@ internal sealed partial class StatementReader : PgParser
         }
 
         var isLocal = TryTake("LOCAL");
-        _ = !Peek().Is("AUTHORIZATION") && TryTake("SESSION");
+        if (!Peek().Is("AUTHORIZATION"))
+        {
+            TryTake("SESSION");
+        }
+
         if (TryTake("TRANSACTION"))
         {
             if (Current.Is("SNAPSHOT"))
@@ -232,37 +377,76 @@ internal sealed partial class StatementReader : PgParser
         }
 
         var isDefault = TryTake("DEFAULT") || (name == SessionSettings.TimeZone && TryTake("LOCAL"));
-        var values = isDefault ? null : List(PlainValue).Select(value => name == "search_path" ? PgNames.Quoted(value) : value);
-        return new SetValues([(name, values is null ? null : string.Join(", ", values))], isLocal);
+        if (isDefault)
+        {
+            return new SetValues([(name, null)], isLocal);
+        }
+
+        var values = List(PlainValue).Select(value => name == "search_path" ? PgNames.Quoted(value) : value);
+        return new SetValues([(name, string.Join(", ", values))], isLocal);
     }
 
     /// <summary>A name with or without dots, a phrase that stands for one, or a name in quotes as in ksqlDB.</summary>
-    private string SettingName() =>
-        TryTake("TIME", "ZONE") ? SessionSettings.TimeZone
-        : TryTake("TRANSACTION", "ISOLATION", "LEVEL") ? SessionSettings.Isolation
-        : TryTake("SESSION", "AUTHORIZATION") ? "session_authorization"
-        : TryTake("XML", "OPTION") ? "xmloption"
-        : TryTake("NAMES") ? "client_encoding"
-        : TryTake("SCHEMA") ? "search_path"
-        : Current.Kind == TokenKind.Text ? Take().Text
-        : string.Join('.', List(Label, "."));
+    private string SettingName()
+    {
+        foreach (var (words, name) in SettingPhrases)
+        {
+            if (TryTake(words))
+            {
+                return name;
+            }
+        }
+
+        return Current.Kind == TokenKind.Text ? Take().Text : string.Join('.', List(Label, "."));
+    }
 
     private List<(string, string?)> Modes(string prefix)
     {
         var modes = new List<(string, string?)>();
-        for (; Current.Kind == TokenKind.Word; Skip(","))
+        while (Current.Kind == TokenKind.Word)
         {
-            var (name, value) = TryTake("ISOLATION", "LEVEL") ? (SessionSettings.Isolation, Level().ToLowerInvariant())
-                : TryTake("READ") ? (SessionSettings.ReadOnly, OneOf("ONLY", "WRITE") == "ONLY" ? "on" : "off")
-                : ("transaction_deferrable", TryTake("NOT", "DEFERRABLE") ? "off" : TryTake("DEFERRABLE") ? "on" : throw Wrong());
+            var (name, value) = ReadTransactionMode();
             modes.Add((prefix + name, value));
+            Skip(",");
         }
 
         return modes;
+    }
 
-        string Level() => TryTake("READ") ? $"READ {OneOf("COMMITTED", "UNCOMMITTED")}"
-            : TryTake("REPEATABLE", "READ") ? "REPEATABLE READ"
-            : OneOf("SERIALIZABLE");
+    private (string Name, string Value) ReadTransactionMode()
+    {
+        if (TryTake("ISOLATION", "LEVEL"))
+        {
+            return (SessionSettings.Isolation, ReadIsolationLevel().ToLowerInvariant());
+        }
+
+        if (TryTake("READ"))
+        {
+            var isReadOnly = OneOf("ONLY", "WRITE") == "ONLY";
+            return (SessionSettings.ReadOnly, isReadOnly ? "on" : "off");
+        }
+
+        if (TryTake("NOT", "DEFERRABLE"))
+        {
+            return ("transaction_deferrable", "off");
+        }
+
+        if (TryTake("DEFERRABLE"))
+        {
+            return ("transaction_deferrable", "on");
+        }
+
+        throw Wrong();
+    }
+
+    private string ReadIsolationLevel()
+    {
+        if (TryTake("READ"))
+        {
+            return $"READ {OneOf("COMMITTED", "UNCOMMITTED")}";
+        }
+
+        return TryTake("REPEATABLE", "READ") ? "REPEATABLE READ" : OneOf("SERIALIZABLE");
     }
 
     private Declare ReadDeclare()
@@ -271,8 +455,16 @@ internal sealed partial class StatementReader : PgParser
         var isBinary = false;
         while (!TryTake("CURSOR"))
         {
-            isBinary |= Current.Is("SCROLL") ? throw Missing("SCROLL")
-                : !TryTake("NO", "SCROLL") && OneOf("BINARY", "INSENSITIVE", "ASENSITIVE") == "BINARY";
+            if (Current.Is("SCROLL"))
+            {
+                throw Missing("SCROLL");
+            }
+
+            if (!TryTake("NO", "SCROLL"))
+            {
+                var option = OneOf("BINARY", "INSENSITIVE", "ASENSITIVE");
+                isBinary |= option == "BINARY";
+            }
         }
 
         var isHeld = !TryTake("WITHOUT", "HOLD") && TryTake("WITH", "HOLD");
@@ -288,10 +480,7 @@ internal sealed partial class StatementReader : PgParser
             throw Rejected(States.WrongState, "a cursor cannot go back; declare it again to read earlier rows");
         }
 
-        long? count = TryTake("ALL") ? null
-            : Current.Kind != TokenKind.Integer ? 1
-            : long.TryParse(Take().Text, CultureInfo.InvariantCulture, out var number) && (number > 0 || skips) ? number
-            : throw Rejected(States.WrongState, "a cursor cannot go back; declare it again to read earlier rows");
+        var count = ReadFetchCount(skips);
         Skip("FROM", "IN");
         var name = Name();
         var timeout = default(TimeSpan?);
@@ -304,6 +493,30 @@ internal sealed partial class StatementReader : PgParser
         return new Fetch(name, count, skips, timeout);
     }
 
+    /// <returns>Null for ALL.</returns>
+    private long? ReadFetchCount(bool skips)
+    {
+        if (TryTake("ALL"))
+        {
+            return null;
+        }
+
+        if (Current.Kind != TokenKind.Integer)
+        {
+            return 1;
+        }
+
+        // FETCH 0 would return the current row again, whereas MOVE 0 does nothing.
+        var isNumber = long.TryParse(Take().Text, CultureInfo.InvariantCulture, out var count);
+        var isForward = count > 0 || skips;
+        if (!isNumber || !isForward)
+        {
+            throw Rejected(States.WrongState, "a cursor cannot go back; declare it again to read earlier rows");
+        }
+
+        return count;
+    }
+
     private SourceReference RelationName() => List(Label, ".") switch
     {
         [var name] => new SourceReference(name, null),
@@ -313,10 +526,20 @@ internal sealed partial class StatementReader : PgParser
     };
 
     /// <summary>A text, a number or a word.</summary>
-    private string PlainValue() => TryTake("-") ? "-" + Take().Text
-        : TryTake("+") ? Take().Text
-        : Current.Kind is TokenKind.Text or TokenKind.Integer or TokenKind.Decimal ? Take().Text
-        : Label();
+    private string PlainValue()
+    {
+        if (TryTake("-"))
+        {
+            return "-" + Take().Text;
+        }
+
+        if (TryTake("+") || Current.Kind is TokenKind.Text or TokenKind.Integer or TokenKind.Decimal)
+        {
+            return Take().Text;
+        }
+
+        return Label();
+    }
 
     private string ValueAfter(string optional)
     {
@@ -326,7 +549,12 @@ internal sealed partial class StatementReader : PgParser
 
     private string NameAfter(string optional)
     {
-        _ = Peek().Kind != TokenKind.End && TryTake(optional);
+        // As the last word of the statement, the keyword is itself the name.
+        if (Peek().Kind != TokenKind.End)
+        {
+            TryTake(optional);
+        }
+
         return Name();
     }
 
@@ -354,5 +582,11 @@ internal sealed partial class StatementReader : PgParser
     }
 
     /// <summary>Takes one of these words, if it comes next.</summary>
-    private void Skip(params string[] words) => At += Array.Exists(words, Current.Is) ? 1 : 0;
+    private void Skip(params string[] words)
+    {
+        if (Array.Exists(words, Current.Is))
+        {
+            At++;
+        }
+    }
 }

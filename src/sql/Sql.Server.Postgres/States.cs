@@ -48,16 +48,26 @@ internal static class States
     public static string? Of(Exception error) => error switch
     {
         _ when Causes.IsOutOfMemory(error) => SqlError.OutOfMemory,
-        SqlException wrong => wrong.State ?? Rejected,
+        SqlException sqlError => sqlError.State ?? Rejected,
         OverflowException => SqlError.NumericValueOutOfRange,
-        ApiException { InnerException: SqlException wrong } => Of(wrong),
+        ApiException { InnerException: SqlException cause } => Of(cause),
         ApiException { Code: ApiException.TooManyReaders } => ConfiguredLimit,
-        _ => (SqlRoutes.ErrorOf(error)?.Code / 100) switch
+        _ => FromApiError(SqlRoutes.ErrorOf(error)),
+    };
+
+    private static string? FromApiError(ApiException? error)
+    {
+        if (error is null)
         {
-            null => null,
+            return null;
+        }
+
+        var httpStatus = error.Code / 100;
+        return httpStatus switch
+        {
             StatusCodes.Status403Forbidden => SqlError.InsufficientPrivilege,
             StatusCodes.Status413PayloadTooLarge => SqlError.ProgramLimitExceeded,
             _ => SystemError,
-        },
-    };
+        };
+    }
 }

@@ -20,7 +20,7 @@ internal sealed record ExplainPlan(string Text) : PgStatement
     public static IReadOnlyList<ResultColumn> Columns { get; } = [new("QUERY PLAN", SqlType.String)];
 }
 
-/// <summary>Carries out the statements about queries that go on, with the time zone, the search path and the rights of a session.</summary>
+/// <summary>Runs statements about continuous queries, with a session's time zone, search path and rights.</summary>
 internal sealed class ViewCommands(ClientSession session)
 {
     /// <returns>Null if the statement is of another kind.</returns>
@@ -34,8 +34,9 @@ internal sealed class ViewCommands(ClientSession session)
 
         if (first.Is("EXPLAIN"))
         {
-            var hasOptions = second.Is("ANALYZE") || second.Is("VERBOSE")
-                || (second.Is("(") && !tokens[2].Is("SELECT") && !tokens[2].Is("WITH") && !tokens[2].Is("("));
+            var thirdBeginsQuery = tokens[2].Is("SELECT") || tokens[2].Is("WITH") || tokens[2].Is("(");
+            var hasOptionList = second.Is("(") && !thirdBeginsQuery;
+            var hasOptions = second.Is("ANALYZE") || second.Is("VERBOSE") || hasOptionList;
             if (hasOptions)
             {
                 throw SqlError.Of(SqlError.FeatureNotSupported, "EXPLAIN takes no options");
@@ -44,7 +45,12 @@ internal sealed class ViewCommands(ClientSession session)
             return new ExplainPlan(text[second.Start..]);
         }
 
-        return IsOfView(tokens) ? new ViewCommand(ViewStatementParser.Read(text), $"{first.Text} MATERIALIZED VIEW") : null;
+        if (!IsOfView(tokens))
+        {
+            return null;
+        }
+
+        return new ViewCommand(ViewStatementParser.Read(text), $"{first.Text} MATERIALIZED VIEW");
     }
 
     public static ViewQuery InSession(ViewQuery query, ClientSession session) =>
@@ -98,16 +104,7 @@ internal sealed class ViewCommands(ClientSession session)
 
     private async Task<IEnumerable<string>> StepsAsync(ExplainPlan explain, PgContext context)
     {
-        var tokens = PgLexer.Read(explain.Text);
-        var statement = tokens is [{ Kind: TokenKind.Word or TokenKind.QuotedName } id, _] ? new Explain(id.Text, null)
-            : new Explain(null, InSession(StatementReader.Read(explain.Text) switch
-            {
-                PgStatement.Pull pull => new CreateView("$EXPLAINED", null, false, new Dictionary<string, object?>(), new(pull.Select.Text, true)),
-                PgStatement.Push push => PushTexts.Read(push.Text, session, context),
-                PgStatement.Define define => session.Node.Engine.Parse(define.Text)[0],
-                ViewCommand command => command.Statement,
-                _ => throw SqlError.Of(SqlError.FeatureNotSupported, "EXPLAIN takes a query, a CREATE that has one, or the id of a query"),
-            }));
+        var statement = ParseExplain(explain.Text, context);
         var settings = new Session(session.Settings.OfQueries.ToDictionary(), []);
         // Planning may block on a lookup in the schema registry.
         var response = await ServiceThreads.Run(
@@ -116,9 +113,37 @@ internal sealed class ViewCommands(ClientSession session)
             .Select(line => line.Replace("\t", " ", StringComparison.Ordinal));
     }
 
-    private static bool IsOfView(List<Token> tokens) => tokens[0].Is("CREATE") && tokens is [_, var or, _, var fourth, ..] && or.Is("OR")
-        ? fourth.Is("MATERIALIZED")
-        : tokens[1].Is("MATERIALIZED") && tokens[0] is { Kind: TokenKind.Word, Text: "CREATE" or "DROP" or "REFRESH" or "ALTER" };
+    private Explain ParseExplain(string text, PgContext context)
+    {
+        if (PgLexer.Read(text) is [{ Kind: TokenKind.Word or TokenKind.QuotedName } queryId, _])
+        {
+            return new Explain(queryId.Text, null);
+        }
+
+        var statement = StatementReader.Read(text) switch
+        {
+            PgStatement.Pull pull => new CreateView(
+                "$EXPLAINED", null, false, new Dictionary<string, object?>(), new(pull.Select.Text, true)),
+            PgStatement.Push push => PushTexts.Read(push.Text, session, context),
+            PgStatement.Define define => session.Node.Engine.Parse(define.Text)[0],
+            ViewCommand command => command.Statement,
+            _ => throw SqlError.Of(
+                SqlError.FeatureNotSupported, "EXPLAIN takes a query, a CREATE that has one, or the id of a query"),
+        };
+        return new Explain(null, InSession(statement));
+    }
+
+    private static bool IsOfView(List<Token> tokens)
+    {
+        var isCreateOrReplace = tokens.Count >= 4 && tokens[0].Is("CREATE") && tokens[1].Is("OR");
+        if (isCreateOrReplace)
+        {
+            return tokens[3].Is("MATERIALIZED");
+        }
+
+        return tokens[1].Is("MATERIALIZED")
+            && tokens[0] is { Kind: TokenKind.Word, Text: "CREATE" or "DROP" or "REFRESH" or "ALTER" };
+    }
 
     /// <summary>The statement gets the session's time zone as an option, so that its text creates the same view in any session.</summary>
     private Statement InSession(Statement statement)
@@ -134,12 +159,37 @@ internal sealed class ViewCommands(ClientSession session)
             return view;
         }
 
-        var depth = 0;
-        var last = PgLexer.Scan(view.Text).TakeWhile(token => (depth += token.Is("(") ? 1 : token.Is(")") ? -1 : 0) > 0 || !token.Is("AS")).Last();
+        var last = ScanTokensBeforeQuery(view.Text).Last();
         var option = $"time_zone = '{view.Query.TimeZone.Replace("'", "''", StringComparison.Ordinal)}'";
-        return view with
+        if (view.Properties.Count > 0)
         {
-            Text = view.Properties.Count > 0 ? view.Text.Insert(last.Start, $", {option}") : view.Text.Insert(last.End, $" WITH ({option})"),
-        };
+            // The last token is the parenthesis that closes the WITH clause.
+            return view with { Text = view.Text.Insert(last.Start, $", {option}") };
+        }
+
+        return view with { Text = view.Text.Insert(last.End, $" WITH ({option})") };
+    }
+
+    /// <summary>The tokens before the first AS that is outside of parentheses.</summary>
+    private static IEnumerable<Token> ScanTokensBeforeQuery(string text)
+    {
+        var depth = 0;
+        foreach (var token in PgLexer.Scan(text))
+        {
+            if (token.Is("("))
+            {
+                depth++;
+            }
+            else if (token.Is(")"))
+            {
+                depth--;
+            }
+            else if (depth <= 0 && token.Is("AS"))
+            {
+                yield break;
+            }
+
+            yield return token;
+        }
     }
 }

@@ -29,10 +29,9 @@ internal static class ApiJson
         var response = context.Response;
         response.StatusCode = status;
         response.ContentLength = json.Length;
-        response.ContentType = accept.Contains("application/json", StringComparison.OrdinalIgnoreCase)
-                && !accept.Contains(MediaType, StringComparison.OrdinalIgnoreCase)
-            ? "application/json"
-            : MediaType;
+        var wantsPlainJson = accept.Contains("application/json", StringComparison.OrdinalIgnoreCase)
+            && !accept.Contains(MediaType, StringComparison.OrdinalIgnoreCase);
+        response.ContentType = wantsPlainJson ? "application/json" : MediaType;
         return response.Body.WriteAsync(json, context.RequestAborted).AsTask();
     }
 

@@ -77,12 +77,24 @@ internal static class ApiValues
             json.EnumerateObject().ToDictionary(entry => Casts.Find(SqlType.String, map.Key)!(entry.Name)!, entry => Read(entry.Value, map.Value)),
         (_, JsonValueKind.String) when IsTime(type) => Casts.Find(SqlType.String, type)!(SqlJsonCodec.Read(json, SqlType.String)!),
         // Record formats cut a number that does not fit, as ksqlDB does, but a client that inserts must get an error.
-        (_, JsonValueKind.Number) when (type.IsNumber && type != SqlType.Double) || IsTime(type) => Exactly(
-            Decimals.Parse(json.GetRawText()), type == SqlType.Timestamp ? SqlType.Bigint : IsTime(type) ? SqlType.Integer : type),
+        (_, JsonValueKind.Number) when IsExactNumber(type) || IsTime(type) => ReadExactNumber(json, type),
         _ => SqlJsonCodec.Read(json, type),
     };
 
-    private static object? Exactly(object number, SqlType type) => Casts.Find(Decimals.TypeOf(number), type, isExact: true)!(number);
+    private static object? ReadExactNumber(JsonElement json, SqlType type)
+    {
+        var numberType = type;
+        if (IsTime(type))
+        {
+            numberType = type == SqlType.Timestamp ? SqlType.Bigint : SqlType.Integer;
+        }
+
+        object number = Decimals.Parse(json.GetRawText());
+        var cast = Casts.Find(Decimals.TypeOf(number), numberType, isExact: true)!;
+        return cast(number);
+    }
+
+    private static bool IsExactNumber(SqlType type) => type.IsNumber && type != SqlType.Double;
 
     private static bool IsTime(SqlType type) => type == SqlType.Date || type == SqlType.Time || type == SqlType.Timestamp;
 }

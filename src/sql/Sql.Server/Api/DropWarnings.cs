@@ -12,7 +12,7 @@ namespace Milena.Sql.Server.Api;
 /// </remarks>
 internal sealed class DropWarnings(HttpContext context, DropCounter dropped)
 {
-    /// <summary>The least time between two warnings of a query that goes on.</summary>
+    /// <summary>The minimum time between two warnings of a running query.</summary>
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
     private const string RequestHeader = "Milena-Warnings";
@@ -26,8 +26,16 @@ internal sealed class DropWarnings(HttpContext context, DropCounter dropped)
 
     /// <summary>Whether there are new drops to tell of.</summary>
     /// <param name="isLast">Whether the query has ended.</param>
-    public bool IsDue(bool isLast) =>
-        AreWanted && dropped.Total > _sentTotal && (isLast || _sentTotal == 0 || Stopwatch.GetElapsedTime(_sentAt) >= Interval);
+    public bool IsDue(bool isLast)
+    {
+        if (!AreWanted || dropped.Total <= _sentTotal)
+        {
+            return false;
+        }
+
+        var isFirst = _sentTotal == 0;
+        return isFirst || isLast || Stopwatch.GetElapsedTime(_sentAt) >= Interval;
+    }
 
     /// <summary>Writes a warning, which replaces the earlier ones.</summary>
     public void Write(Utf8JsonWriter writer)

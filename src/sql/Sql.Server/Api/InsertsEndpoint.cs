@@ -46,23 +46,23 @@ internal static class InsertsEndpoint
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
         await context.Response.StartAsync(context.RequestAborted);
 
-        using var held = memory.Budget.Open("The request");
-        var sent = Channel.CreateBounded<Task>(MaxWaiting);
-        var acknowledging = AcknowledgeAsync(context, sent, lines, isArray);
+        using var inFlightMemory = memory.Budget.Open("The request");
+        var rowsInFlight = Channel.CreateBounded<Task>(MaxWaiting);
+        var acknowledging = AcknowledgeAsync(context, rowsInFlight, lines, isArray);
         try
         {
             while (await NextLineAsync(lines, memory, context.RequestAborted) is { } line
-                && await sent.Writer.WaitToWriteAsync(context.RequestAborted))
+                && await rowsInFlight.Writer.WaitToWriteAsync(context.RequestAborted))
             {
-                var row = await RowWriters.StartAsync(sink, () => SendCountedAsync(line), context.RequestAborted);
-                sent.Writer.TryWrite(row);
+                var row = await RowWriters.StartAsync(sink, () => InsertWithReservationAsync(line), context.RequestAborted);
+                rowsInFlight.Writer.TryWrite(row);
                 if (row.IsFaulted)
                 {
                     // Later rows would be written without an acknowledgement, and again when the client resumes at this row.
                     break;
                 }
 
-                if (held.IsBufferFull)
+                if (inFlightMemory.IsBufferFull)
                 {
                     await row.ConfigureAwait(ServiceThreads.SuppressThrowing);
                 }
@@ -71,27 +71,27 @@ internal static class InsertsEndpoint
         catch (RejectedException e)
         {
             // The response has begun, so the error takes the place of the row's acknowledgement.
-            if (await sent.Writer.WaitToWriteAsync(context.RequestAborted))
+            if (await rowsInFlight.Writer.WaitToWriteAsync(context.RequestAborted))
             {
-                sent.Writer.TryWrite(Task.FromException(e));
+                rowsInFlight.Writer.TryWrite(Task.FromException(e));
             }
         }
         finally
         {
-            sent.Writer.TryComplete();
+            rowsInFlight.Writer.TryComplete();
             await acknowledging;
         }
 
-        async Task SendCountedAsync(byte[] line)
+        async Task InsertWithReservationAsync(byte[] line)
         {
-            held.Overdraw(line.Length * CopiesOfRow);
+            inFlightMemory.Overdraw(line.Length * CopiesOfRow);
             try
             {
                 await SendAsync(node, sink, rights, line, context.RequestAborted);
             }
             finally
             {
-                held.Shrink(line.Length * CopiesOfRow);
+                inFlightMemory.Shrink(line.Length * CopiesOfRow);
             }
         }
     }
@@ -132,21 +132,25 @@ internal static class InsertsEndpoint
                 }
             }
 
-            object? ValueOf(Column column) => values.TryGetValue(column.Name, out var value) ? ApiValues.Read(value, column) : null;
-            return RowInsertion.RecordOf(sink, values.Keys, ValueOf);
+            object? ReadColumnValue(Column column) => values.TryGetValue(column.Name, out var value) ? ApiValues.Read(value, column) : null;
+            return RowInsertion.RecordOf(sink, values.Keys, ReadColumnValue);
         }
     }
 
     /// <summary>Acknowledges the rows in order. The first row that fails ends the response.</summary>
-    private static async Task AcknowledgeAsync(HttpContext context, Channel<Task> sent, PipeReader lines, bool isArray)
+    private static async Task AcknowledgeAsync(HttpContext context, Channel<Task> rowsInFlight, PipeReader lines, bool isArray)
     {
         var output = context.Response.BodyWriter;
-        output.Write(isArray ? "["u8 : []);
+        if (isArray)
+        {
+            output.Write("["u8);
+        }
+
         var number = 0L;
         var hasFailed = false;
-        while (!hasFailed && await sent.Reader.WaitToReadAsync(context.RequestAborted))
+        while (!hasFailed && await rowsInFlight.Reader.WaitToReadAsync(context.RequestAborted))
         {
-            while (!hasFailed && sent.Reader.TryRead(out var row))
+            while (!hasFailed && rowsInFlight.Reader.TryRead(out var row))
             {
                 if (!row.IsCompleted)
                 {
@@ -161,7 +165,7 @@ internal static class InsertsEndpoint
                 catch (Exception e)
                 {
                     // Stop reading rows, and cancel the pending read: the client may send nothing more until it has the end of the response.
-                    sent.Writer.TryComplete();
+                    rowsInFlight.Writer.TryComplete();
                     lines.CancelPendingRead();
                     error = SqlRoutes.ErrorOf(e);
                     hasFailed = true;
@@ -171,14 +175,26 @@ internal static class InsertsEndpoint
                     }
                 }
 
-                output.Write(isArray && number > 0 ? ","u8 : []);
+                if (isArray && number > 0)
+                {
+                    output.Write(","u8);
+                }
+
                 output.Write(ApiJson.Bytes(writer => WriteResponse(writer, number, error)));
-                output.Write(isArray ? [] : "\n"u8);
+                if (!isArray)
+                {
+                    output.Write("\n"u8);
+                }
+
                 number++;
             }
         }
 
-        output.Write(isArray ? "]"u8 : []);
+        if (isArray)
+        {
+            output.Write("]"u8);
+        }
+
         await output.FlushAsync(context.RequestAborted);
     }
 
@@ -217,7 +233,11 @@ internal static class InsertsEndpoint
     }
 
     /// <summary>As in statements, names are case-insensitive unless they are in backticks.</summary>
-    private static string NameOf(string name) => name is ['`', .., '`'] && name.Length > 2 ? name[1..^1] : name.ToUpperInvariant();
+    private static string NameOf(string name)
+    {
+        var isQuoted = name is ['`', .., '`'] && name.Length > 2;
+        return isQuoted ? name[1..^1] : name.ToUpperInvariant();
+    }
 
     /// <returns>Null at the end of the body, and after a row has failed. Empty lines are skipped.</returns>
     private static async Task<byte[]?> NextLineAsync(PipeReader input, RequestMemory memory, CancellationToken cancellation)

@@ -53,11 +53,19 @@ internal static class NodesEndpoint
 
     /// <summary>Wraps a handler so that only other nodes can call it, if clients have to log in.</summary>
     public static Func<HttpContext, SqlNode, Task> OfNodes(Func<HttpContext, SqlNode, Task> handle) => (context, node) =>
-        node.Options.NodeSecret is not { } secret
-        || CryptographicOperations.FixedTimeEquals(
-            Encoding.UTF8.GetBytes(context.Request.Headers.Authorization.ToString()), Encoding.UTF8.GetBytes($"{PeerNodes.Scheme} {secret}"))
-            ? handle(context, node)
-            : throw new ApiException(ApiException.NotLoggedIn, "This path is for other nodes of the cluster.");
+    {
+        if (node.Options.NodeSecret is { } secret)
+        {
+            var actual = Encoding.UTF8.GetBytes(context.Request.Headers.Authorization.ToString());
+            var expected = Encoding.UTF8.GetBytes($"{PeerNodes.Scheme} {secret}");
+            if (!CryptographicOperations.FixedTimeEquals(actual, expected))
+            {
+                throw new ApiException(ApiException.NotLoggedIn, "This path is for other nodes of the cluster.");
+            }
+        }
+
+        return handle(context, node);
+    };
 
     /// <summary><c>POST /heartbeat</c>: another node checks whether this node is alive.</summary>
     public static async Task HeartbeatAsync(HttpContext context, SqlNode node)
@@ -74,11 +82,10 @@ internal static class NodesEndpoint
     public static async Task LagAsync(HttpContext context, SqlNode node)
     {
         var report = await Requests.ReadAsync(context, ReportJson.Default.LagReport);
-        await node.Lags.TakeAsync(
-            report.Host ?? throw NoHost("ksqlHost"),
-            report.Lags
-                ?? throw new ApiException(ApiException.BadRequest, "The request has no lags. They are the member \"hostStoreLags\" of the body."),
-            context.RequestAborted);
+        var host = report.Host ?? throw NoHost("ksqlHost");
+        var lags = report.Lags ?? throw new ApiException(
+            ApiException.BadRequest, "The request has no lags. They are the member \"hostStoreLags\" of the body.");
+        await node.Lags.TakeAsync(host, lags, context.RequestAborted);
         await AcceptAsync(context);
     }
 
