@@ -14,15 +14,16 @@ internal static class QueryEndpoint
     public static async Task QueryAsync(HttpContext context, SqlNode node)
     {
         var request = await KsqlRequest.ReadAsync(context);
-        await RespondAsync(context, node, request.Text, request.Settings, FormatOf(context, ResponseFormat.Objects, ResponseFormat.Lines));
+        await RespondAsync(
+            context, node, request.Text, request.Settings, FormatOf(context, ResponseFormat.Objects, ResponseFormat.Lines));
     }
 
     /// <summary><c>POST /query-stream</c></summary>
     public static async Task StreamAsync(HttpContext context, SqlNode node)
     {
         var request = await KsqlRequest.ReadAsync(context);
-        await RespondAsync(
-            context, node, request.Text, request.Settings, FormatOf(context, ResponseFormat.Lines, ResponseFormat.Array, ResponseFormat.Objects));
+        var format = FormatOf(context, ResponseFormat.Lines, ResponseFormat.Array, ResponseFormat.Objects);
+        await RespondAsync(context, node, request.Text, request.Settings, format);
     }
 
     /// <summary><c>POST /close-query</c></summary>
@@ -44,18 +45,29 @@ internal static class QueryEndpoint
     {
         try
         {
-            return (parsed is null ? node.Engine.Parse(text ?? "") : [parsed]) switch
+            var statements = parsed is null ? node.Engine.Parse(text ?? "") : [parsed];
+            if (statements.Count != 1)
             {
-                [Select { Expression: null }] when node.Readers.Running.Count >= node.Options.MaxReaders =>
-                    throw new ApiException(
-                        ApiException.TooManyReaders,
-                        $"This node runs {node.Options.MaxReaders} push queries, which is its limit. End one of them, or raise "
-                            + "ksql.max.push.queries."),
-                [Select select] => await node.QueryAsync(select, settings, rights, cancellation),
-                [_] => throw new ApiException(ApiException.BadRequest, "Only SELECT statements are taken here. Send others to /ksql."),
-                var statements =>
-                    throw new ApiException(ApiException.BadRequest, $"A query request takes one statement, and this one has {statements.Count}."),
-            };
+                throw new ApiException(
+                    ApiException.BadRequest, $"A query request takes one statement, and this one has {statements.Count}.");
+            }
+
+            if (statements[0] is not Select select)
+            {
+                throw new ApiException(
+                    ApiException.BadRequest, "Only SELECT statements are taken here. Send others to /ksql.");
+            }
+
+            var isPushQuery = select.Expression is null;
+            if (isPushQuery && node.Readers.Running.Count >= node.Options.MaxReaders)
+            {
+                throw new ApiException(
+                    ApiException.TooManyReaders,
+                    $"This node runs {node.Options.MaxReaders} push queries, which is its limit. End one of them, or raise "
+                        + "ksql.max.push.queries.");
+            }
+
+            return await node.QueryAsync(select, settings, rights, cancellation);
         }
         catch (SqlException e)
         {

@@ -27,23 +27,32 @@ internal static class RowResponse
             if (!stream.IsPushQuery)
             {
                 // Compute the first row of a pull query before sending the headers, so that an error in it still gets its own HTTP status.
-                await (next = rows.MoveNextAsync().AsTask());
+                await MoveNextAsync();
             }
 
-            await SendAsync(context, stream, format, next, () => next = rows.MoveNextAsync().AsTask(), () => rows.Current);
+            await SendAsync(context, stream, format, next, MoveNextAsync, () => rows.Current);
         }
         finally
         {
             // The enumerator can be disposed only when no row is being computed.
             await ending.CancelAsync();
-            await ((Task?)next ?? Task.CompletedTask).ConfigureAwait(ServiceThreads.SuppressThrowing);
+            if (next is Task pendingMove)
+            {
+                await pendingMove.ConfigureAwait(ServiceThreads.SuppressThrowing);
+            }
+        }
+
+        Task<bool> MoveNextAsync()
+        {
+            next = rows.MoveNextAsync().AsTask();
+            return next;
         }
     }
 
     /// <param name="next">The pending move to the first row, if it was already started.</param>
-    /// <param name="move">Moves to the next row.</param>
+    /// <param name="moveNext">Moves to the next row.</param>
     private static async Task SendAsync(
-        HttpContext context, RowStream stream, ResponseFormat format, Task<bool>? next, Func<Task<bool>> move, Func<ResultRow> current)
+        HttpContext context, RowStream stream, ResponseFormat format, Task<bool>? next, Func<Task<bool>> moveNext, Func<ResultRow> getCurrentRow)
     {
         var cancellation = context.RequestAborted;
         context.Features.Get<IHttpResponseBodyFeature>()?.DisableBuffering();
@@ -52,48 +61,64 @@ internal static class RowResponse
         warnings.WriteCount();
         var output = context.Response.BodyWriter;
         using var writer = new Utf8JsonWriter(output, Options);
-        // A client that reads lines must see a row before the next row arrives. So a push query writes the separator after each row, not before.
-        var separatesBehind = stream.IsPushQuery && format.FinalMessage("") is not null;
-        void Write(Action<Utf8JsonWriter> part, bool isFirst = false)
+        var isLineDelimited = format.End == format.Between;
+        // A client that reads lines must see a row before the next row arrives. So a push query writes the separator
+        // after each row, not before.
+        var endsWithFinalMessage = stream.IsPushQuery && format.FinalMessage("") is not null;
+        var hasTrailingSeparators = isLineDelimited || endsWithFinalMessage;
+
+        void WritePart(Action<Utf8JsonWriter> part, bool isFirst = false)
         {
-            Put(output, isFirst ? format.Begin : separatesBehind || format.End == format.Between ? "" : format.Between);
+            if (isFirst)
+            {
+                Put(output, format.Begin);
+            }
+            else if (!hasTrailingSeparators)
+            {
+                Put(output, format.Between);
+            }
+
             part(writer);
             writer.Flush();
             writer.Reset();
-            Put(output, separatesBehind || format.End == format.Between ? format.Between : "");
+            if (hasTrailingSeparators)
+            {
+                Put(output, format.Between);
+            }
         }
 
-        void Warn(bool isLast = false)
+        void WriteWarningIfDue(bool isLast = false)
         {
             if (warnings.IsDue(isLast))
             {
                 stream.Access.Check();
-                Write(warnings.Write);
+                WritePart(warnings.Write);
             }
         }
 
-        Write(json => format.WriteHeader(json, stream), isFirst: true);
+        WritePart(json => format.WriteHeader(json, stream), isFirst: true);
         var message = "Query Completed";
         try
         {
             var encoding = new RowEncoding(stream.Columns.Select(column => column.Type));
             var count = 0;
-            while (stream.Limit is not { } limit || !stream.IsPushQuery || count < limit)
+            var pushLimit = stream.IsPushQuery ? stream.Limit : null;
+            while (pushLimit is null || count < pushLimit)
             {
-                next ??= move();
+                next ??= moveNext();
                 if (!next.IsCompleted || output.UnflushedBytes > FlushBytes)
                 {
                     await output.FlushAsync(cancellation);
                 }
 
-                // A query that drops all records has no row that a warning could precede.
+                // Send warnings while waiting too: a query that drops all records never produces a row.
                 while (warnings.AreWanted && !next.IsCompleted)
                 {
                     await ((Task)next).WaitAsync(DropWarnings.Interval, CancellationToken.None)
                         .ConfigureAwait(ServiceThreads.SuppressThrowing);
                     if (!next.IsCompleted)
                     {
-                        Warn();
+                        WriteWarningIfDue();
                         await output.FlushAsync(cancellation);
                     }
                 }
@@ -104,36 +129,45 @@ internal static class RowResponse
                 }
 
                 next = null;
-                Warn();
-                if (current().IsGone && !format.HasTombstones)
+                WriteWarningIfDue();
+                if (getCurrentRow().IsGone && !format.HasTombstones)
                 {
                     continue;
                 }
 
-                encoding.Reserve(current().Values);
-                Write(json => format.WriteRow(json, stream, current()));
+                encoding.Reserve(getCurrentRow().Values);
+                WritePart(json => format.WriteRow(json, stream, getCurrentRow()));
                 count++;
             }
 
-            message = stream.IsPushQuery && count == stream.Limit ? "Limit Reached" : message;
-            Warn(isLast: true);
-            if (!stream.IsPushQuery && stream.Dropped.Total > 0 && format.FinalMessage(stream.Dropped.Report().ToString()) is { } warning)
+            if (count == pushLimit)
             {
-                Write(warning);
+                message = "Limit Reached";
+            }
+
+            WriteWarningIfDue(isLast: true);
+            var isIncompletePullQuery = !stream.IsPushQuery && stream.Dropped.Total > 0;
+            if (isIncompletePullQuery && format.FinalMessage(stream.Dropped.Report().ToString()) is { } warning)
+            {
+                WritePart(warning);
             }
         }
         catch (Exception e) when (SqlRoutes.ErrorOf(e) is { } error)
         {
-            Write(json => format.WriteError(json, new ApiException(ApiException.ServerError, error.Message)));
+            WritePart(json => format.WriteError(json, new ApiException(ApiException.ServerError, error.Message)));
         }
 
-        if (stream.IsPushQuery && format.FinalMessage(message) is { } farewell)
+        if (stream.IsPushQuery && format.FinalMessage(message) is { } writeFinalMessage)
         {
-            farewell(writer);
+            writeFinalMessage(writer);
             writer.Flush();
         }
 
-        Put(output, format.End == format.Between ? "" : format.End);
+        if (!isLineDelimited)
+        {
+            Put(output, format.End);
+        }
+
         warnings.WriteCount();
         await output.FlushAsync(cancellation);
     }

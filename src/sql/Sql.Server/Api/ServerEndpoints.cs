@@ -30,7 +30,7 @@ internal static class ServerEndpoints
     /// <summary><c>GET /healthcheck</c></summary>
     public static async Task HealthAsync(HttpContext context, SqlNode node)
     {
-        var hasCluster = true;
+        var isClusterReachable = true;
         try
         {
             if (node.Options.QueriesFile is null)
@@ -44,16 +44,16 @@ internal static class ServerEndpoints
         }
         catch (ClientException)
         {
-            hasCluster = false;
+            isClusterReachable = false;
         }
 
         await RespondAsync(
             context,
             writer =>
             {
-                writer.WriteBoolean("isHealthy", hasCluster);
+                writer.WriteBoolean("isHealthy", isClusterReachable);
                 writer.WriteStartObject("details");
-                foreach (var (name, isHealthy) in new[] { ("metastore", true), ("kafka", hasCluster), ("commandRunner", true) })
+                foreach (var (name, isHealthy) in new[] { ("metastore", true), ("kafka", isClusterReachable), ("commandRunner", true) })
                 {
                     writer.WriteStartObject(name);
                     writer.WriteBoolean("isHealthy", isHealthy);
@@ -63,7 +63,7 @@ internal static class ServerEndpoints
                 writer.WriteEndObject();
                 writer.WriteString("serverState", "READY");
             },
-            hasCluster ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
+            isClusterReachable ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable);
     }
 
     /// <summary><c>GET /v1/metadata</c></summary>
@@ -120,21 +120,25 @@ internal static class ServerEndpoints
         }
 
         // ksqlDB's clients expect a boolean, so only a client that asks for it gets the warning.
-        return context.Request.Query["warning"] == "true" && KnownSettings.Session.Check(name) is { } warning
-            ? RespondAsync(context, writer => writer.WriteString("warning", warning))
-            : ApiJson.RespondAsync(context, "true"u8.ToArray());
+        if (context.Request.Query["warning"] == "true" && KnownSettings.Session.Check(name) is { } warning)
+        {
+            return RespondAsync(context, writer => writer.WriteString("warning", warning));
+        }
+
+        return ApiJson.RespondAsync(context, "true"u8.ToArray());
     }
 
-    internal static Task RespondAsync(HttpContext context, Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK) =>
-        ApiJson.RespondAsync(
-        context,
-        ApiJson.Bytes(writer =>
+    internal static Task RespondAsync(
+        HttpContext context, Action<Utf8JsonWriter> write, int status = StatusCodes.Status200OK)
+    {
+        var json = ApiJson.Bytes(writer =>
         {
             writer.WriteStartObject();
             write(writer);
             writer.WriteEndObject();
-        }),
-        status);
+        });
+        return ApiJson.RespondAsync(context, json, status);
+    }
 
     private static void WriteId(Utf8JsonWriter writer, string? cluster, SqlNode node)
     {

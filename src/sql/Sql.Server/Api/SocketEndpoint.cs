@@ -43,24 +43,7 @@ internal static class SocketEndpoint
 
             var stream = await ServiceThreads.Run(
                 () => QueryEndpoint.RequestAsync(node, request?.Text, request?.Settings ?? [], context.Rights(), ending.Token), ending.Token);
-            await SendAsync(socket, writer => WriteColumns(writer, stream), ending.Token);
-            var encoding = new RowEncoding(stream.Columns.Select(column => column.Type));
-            var count = 0;
-            await foreach (var row in stream.Rows.WithCancellation(ending.Token))
-            {
-                encoding.Reserve(row.Values);
-                await SendAsync(socket, writer => ResponseFormat.Objects.WriteRow(writer, stream, row), ending.Token);
-                if (stream.IsPushQuery && ++count == stream.Limit)
-                {
-                    break;
-                }
-            }
-
-            if (!stream.IsPushQuery && stream.Dropped.Total > 0)
-            {
-                await SendAsync(socket, ResponseFormat.Objects.FinalMessage(stream.Dropped.Report().ToString())!, ending.Token);
-            }
-
+            await SendRowsAsync(socket, stream, ending.Token);
             await CloseAsync(socket, WebSocketCloseStatus.NormalClosure, "done");
         }
         catch (OperationCanceledException) when (ending.IsCancellationRequested)
@@ -74,13 +57,35 @@ internal static class SocketEndpoint
         }
         catch (Exception e) when (SqlRoutes.ErrorOf(e) is { } error)
         {
-            await CloseAsync(
-                socket,
-                error.Code < ApiException.ServerError ? WebSocketCloseStatus.InvalidMessageType : WebSocketCloseStatus.InternalServerError,
-                error.Message);
+            var isClientError = error.Code < ApiException.ServerError;
+            var status = isClientError ? WebSocketCloseStatus.InvalidMessageType : WebSocketCloseStatus.InternalServerError;
+            await CloseAsync(socket, status, error.Message);
         }
 
         await EndAsync(listening, ending);
+    }
+
+    private static async Task SendRowsAsync(WebSocket socket, RowStream stream, CancellationToken cancellation)
+    {
+        await SendAsync(socket, writer => WriteColumns(writer, stream), cancellation);
+        var encoding = new RowEncoding(stream.Columns.Select(column => column.Type));
+        var count = 0L;
+        await foreach (var row in stream.Rows.WithCancellation(cancellation))
+        {
+            encoding.Reserve(row.Values);
+            await SendAsync(socket, writer => ResponseFormat.Objects.WriteRow(writer, stream, row), cancellation);
+            count++;
+            if (stream.IsPushQuery && count == stream.Limit)
+            {
+                break;
+            }
+        }
+
+        if (!stream.IsPushQuery && stream.Dropped.Total > 0)
+        {
+            var warning = stream.Dropped.Report().ToString();
+            await SendAsync(socket, ResponseFormat.Objects.FinalMessage(warning)!, cancellation);
+        }
     }
 
     /// <summary>Waits for the client to respond to the close frame. If the socket is disposed earlier, the last messages may be lost.</summary>

@@ -18,53 +18,62 @@ internal static class SqlRoutes
     public static void Map(IEndpointRouteBuilder routes, Func<CancellationToken, Task<SqlNode>> node)
     {
         // These paths need no right on the cluster: statements check rights on their topics, and information about the server is not secret.
-        var asksItself = new ClusterRight(null);
-        routes.MapPost("/ksql", context => HandleAsync(context, node, StatementsEndpoint.HandleAsync)).WithMetadata(asksItself);
-        routes.MapPost("/query", context => HandleAsync(context, node, QueryEndpoint.QueryAsync)).WithMetadata(asksItself);
-        routes.MapPost("/query-stream", context => HandleAsync(context, node, QueryEndpoint.StreamAsync)).WithMetadata(asksItself);
-        routes.MapPost("/close-query", context => HandleAsync(context, node, QueryEndpoint.CloseAsync)).WithMetadata(asksItself);
-        routes.MapPost("/inserts-stream", context => HandleAsync(context, node, InsertsEndpoint.HandleAsync)).WithMetadata(asksItself);
-        routes.MapPost("/ksql/terminate", context => HandleAsync(context, node, TerminateEndpoint.HandleAsync));
+        var noClusterRight = new ClusterRight(null);
+        routes.MapPost("/ksql", HandleWith(StatementsEndpoint.HandleAsync)).WithMetadata(noClusterRight);
+        routes.MapPost("/query", HandleWith(QueryEndpoint.QueryAsync)).WithMetadata(noClusterRight);
+        routes.MapPost("/query-stream", HandleWith(QueryEndpoint.StreamAsync)).WithMetadata(noClusterRight);
+        routes.MapPost("/close-query", HandleWith(QueryEndpoint.CloseAsync)).WithMetadata(noClusterRight);
+        routes.MapPost("/inserts-stream", HandleWith(InsertsEndpoint.HandleAsync)).WithMetadata(noClusterRight);
+        routes.MapPost("/ksql/terminate", HandleWith(TerminateEndpoint.HandleAsync));
+
         var sockets = routes.CreateApplicationBuilder();
         sockets.UseWebSockets();
-        sockets.Run(context => HandleAsync(context, node, SocketEndpoint.HandleAsync));
-        routes.MapGet("/ws/query", sockets.Build()).WithMetadata(asksItself);
-        routes.MapGet("/info", context => HandleAsync(context, node, ServerEndpoints.InfoAsync)).WithMetadata(asksItself);
+        sockets.Run(HandleWith(SocketEndpoint.HandleAsync));
+        routes.MapGet("/ws/query", sockets.Build()).WithMetadata(noClusterRight);
+
+        routes.MapGet("/info", HandleWith(ServerEndpoints.InfoAsync)).WithMetadata(noClusterRight);
         routes.MapGet("/", context =>
         {
             context.Response.Redirect("/info", permanent: false, preserveMethod: true);
             return Task.CompletedTask;
-        }).WithMetadata(asksItself);
-        routes.MapGet("/healthcheck", context => HandleAsync(context, node, ServerEndpoints.HealthAsync)).WithMetadata(new OpenToEverybody());
-        routes.MapGet("/v1/metadata", context => HandleAsync(context, node, ServerEndpoints.MetadataAsync)).WithMetadata(asksItself);
-        routes.MapGet("/v1/metadata/id", context => HandleAsync(context, node, ServerEndpoints.ClusterIdAsync)).WithMetadata(asksItself);
-        routes.MapGet("/status", context => HandleAsync(context, node, ServerEndpoints.StatusesAsync));
-        routes.MapGet("/status/{type}/{entity}/{action}", context => HandleAsync(context, node, ServerEndpoints.StatusAsync));
-        routes.MapGet("/clusterStatus", context => HandleAsync(context, node, NodesEndpoint.ClusterAsync));
-        routes.MapPost(PeerNodes.HeartbeatPath, context => HandleAsync(context, node, NodesEndpoint.OfNodes(NodesEndpoint.HeartbeatAsync)))
-            .WithMetadata(new OpenToEverybody());
-        routes.MapPost(PeerNodes.LagPath, context => HandleAsync(context, node, NodesEndpoint.OfNodes(NodesEndpoint.LagAsync)))
-            .WithMetadata(new OpenToEverybody());
-        routes.MapGet(PeerNodes.ErrorsPath, context => HandleAsync(context, node, NodesEndpoint.OfNodes(NodesEndpoint.ErrorsAsync)))
-            .WithMetadata(new OpenToEverybody());
-        routes.MapGet(PeerNodes.StatisticsPath, context => HandleAsync(context, node, NodesEndpoint.OfNodes(NodesEndpoint.StatisticsAsync)))
-            .WithMetadata(new OpenToEverybody());
-        routes.MapGet(PeerNodes.DroppedPath, context => HandleAsync(context, node, NodesEndpoint.OfNodes(NodesEndpoint.DroppedAsync)))
-            .WithMetadata(new OpenToEverybody());
-        routes.MapGet("/is_valid_property/{property}", context => HandleAsync(context, node, ServerEndpoints.IsValidAsync)).WithMetadata(asksItself);
+        }).WithMetadata(noClusterRight);
+        var noLogin = new OpenToEverybody();
+        routes.MapGet("/healthcheck", HandleWith(ServerEndpoints.HealthAsync)).WithMetadata(noLogin);
+        routes.MapGet("/v1/metadata", HandleWith(ServerEndpoints.MetadataAsync)).WithMetadata(noClusterRight);
+        routes.MapGet("/v1/metadata/id", HandleWith(ServerEndpoints.ClusterIdAsync)).WithMetadata(noClusterRight);
+        routes.MapGet("/status", HandleWith(ServerEndpoints.StatusesAsync));
+        routes.MapGet("/status/{type}/{entity}/{action}", HandleWith(ServerEndpoints.StatusAsync));
+        routes.MapGet("/clusterStatus", HandleWith(NodesEndpoint.ClusterAsync));
+
+        // Other nodes do not log in as users. These handlers check the nodes' shared secret instead.
+        routes.MapPost(PeerNodes.HeartbeatPath, HandlePeerWith(NodesEndpoint.HeartbeatAsync)).WithMetadata(noLogin);
+        routes.MapPost(PeerNodes.LagPath, HandlePeerWith(NodesEndpoint.LagAsync)).WithMetadata(noLogin);
+        routes.MapGet(PeerNodes.ErrorsPath, HandlePeerWith(NodesEndpoint.ErrorsAsync)).WithMetadata(noLogin);
+        routes.MapGet(PeerNodes.StatisticsPath, HandlePeerWith(NodesEndpoint.StatisticsAsync)).WithMetadata(noLogin);
+        routes.MapGet(PeerNodes.DroppedPath, HandlePeerWith(NodesEndpoint.DroppedAsync)).WithMetadata(noLogin);
+
+        routes.MapGet("/is_valid_property/{property}", HandleWith(ServerEndpoints.IsValidAsync))
+            .WithMetadata(noClusterRight);
+
+        RequestDelegate HandleWith(Func<HttpContext, SqlNode, Task> handle) =>
+            context => HandleAsync(context, node, handle);
+
+        RequestDelegate HandlePeerWith(Func<HttpContext, SqlNode, Task> handle) =>
+            HandleWith(NodesEndpoint.OfNodes(handle));
     }
 
-    private static async Task HandleAsync(HttpContext context, Func<CancellationToken, Task<SqlNode>> node, Func<HttpContext, SqlNode, Task> handle)
+    private static async Task HandleAsync(HttpContext context, Func<CancellationToken, Task<SqlNode>> getNode, Func<HttpContext, SqlNode, Task> handle)
     {
         try
         {
-            var ready = await node(context.RequestAborted);
+            var ready = await getNode(context.RequestAborted);
             using var budget = StatementBudget.Begin(ready.Options.Memory, context.RequestAborted);
             await handle(context, ready);
         }
         catch (Exception e) when (!context.Response.HasStarted && ErrorOf(e) is { } error)
         {
-            await ApiJson.RespondAsync(context, ApiJson.Bytes(writer => ApiJson.WriteError(writer, error)), error.Code / 100);
+            var httpStatus = error.Code / 100;
+            await ApiJson.RespondAsync(context, ApiJson.Bytes(writer => ApiJson.WriteError(writer, error)), httpStatus);
         }
     }
 
@@ -74,8 +83,9 @@ internal static class SqlRoutes
     internal static ApiException? ErrorOf(Exception e) => e switch
     {
         ApiException known => known,
-        RejectedException rejected =>
-            new ApiException(rejected.ErrorCode >= ApiException.BadRequest ? rejected.ErrorCode : rejected.Status * 100, e.Message, e),
+        RejectedException { ErrorCode: >= ApiException.BadRequest } rejected =>
+            new ApiException(rejected.ErrorCode, e.Message, e),
+        RejectedException rejected => new ApiException(rejected.Status * 100, e.Message, e),
         Schemas.RegistryException { ErrorCode: HttpAccess.Forbidden } => new ApiException(ApiException.Forbidden, e.Message, e),
         ClientException { Code: ErrorCode.MessageTooLarge } =>
             new ApiException(ApiException.TooLarge, "The statement or row is larger than its topic takes (max.message.bytes).", e),

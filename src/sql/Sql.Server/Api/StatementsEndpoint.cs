@@ -28,47 +28,36 @@ internal static class StatementsEndpoint
         }
 
         var session = new Session(request.Settings, KsqlRequest.TextsOf(request.Variables));
-        var entities = new List<byte[]>();
         var texts = StatementTexts.Split(request.Given);
         CheckAll(texts, node, session, context.RequestAborted);
-        // Consecutive rows for one stream or table share batches. Any other statement waits until they are written.
-        var rows = new List<(InsertValues Insert, Task Written)>();
-        async Task WriteRowsAsync()
+        var entities = await RunStatementsAsync(context, node, session, texts);
+
+        // Clients find a statement's response by its index. So warnings about SET become responses of their own only
+        // if there are no other responses.
+        if (entities.Count == 0)
         {
-            var sent = rows;
-            rows = [];
-            await Task.WhenAll(sent.Select(row => row.Written)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            foreach (var (insert, written) in sent)
+            var names = session.Settings.Keys.Except(request.Settings.Keys);
+            foreach (var warning in KnownSettings.Session.Check(names))
             {
-                await WriteErrorAsync(insert, entities, () => written);
+                entities.Add(SerializeEntity(new WarningEntity("SET", warning)));
             }
         }
 
+        await ApiJson.RespondAsync(context, ApiJson.Bytes(writer =>
+        {
+            writer.WriteStartArray();
+            entities.ForEach(entity => writer.WriteRawValue(entity, skipInputValidation: true));
+            writer.WriteEndArray();
+        }));
+    }
+
+    /// <returns>The responses to the statements, as JSON.</returns>
+    private static async ValueTask<List<byte[]>> RunStatementsAsync(
+        HttpContext context, SqlNode node, Session session, IReadOnlyList<string> texts)
+    {
+        var entities = new List<byte[]>();
+        var rowsInFlight = new List<(InsertValues Insert, Task Written)>();
         var requestBudget = StatementBudget.Current;
-        async Task RunAsync(Statement statement)
-        {
-            if (rows is [var (first, _), ..] && ((statement as InsertValues)?.Name != first.Name || rows.Count == MaxWaitingRows))
-            {
-                await WriteRowsAsync();
-            }
-
-            await WriteErrorAsync(statement, entities, async () =>
-            {
-                if (statement is InsertValues insert)
-                {
-                    // The list keeps no values, because their memory is released with the statement.
-                    var written = await StartInsertAsync(insert, node, session, context.Rights(), context.RequestAborted);
-                    rows.Add((insert with { Values = [] }, written));
-                }
-                else if (await ExecuteAsync(statement, node, session, context.Rights(), context.RequestAborted) is { } entity)
-                {
-                    // The response copies it into a growing buffer. Results of changes are small, and must not fail after the change.
-                    requestBudget?.Add(CommandId.Of(statement) is null ? 4L * entity.Length : 0);
-                    entities.Add(entity);
-                }
-            });
-        }
-
         var doneCount = 0;
         try
         {
@@ -78,7 +67,12 @@ internal static class StatementsEndpoint
                 using var budget = StatementBudget.Begin(context.RequestAborted);
                 foreach (var statement in Parse(node, text, session, entities))
                 {
-                    await RunAsync(statement);
+                    if (MustAwaitRowsBefore(statement))
+                    {
+                        await AwaitRowsInFlightAsync();
+                    }
+
+                    await WriteErrorAsync(statement, entities, () => RunStatementAsync(statement));
                     doneCount++;
                 }
             }
@@ -95,24 +89,57 @@ internal static class StatementsEndpoint
         finally
         {
             // Wait for the earlier rows even if a statement was refused. If one of them fails, its error replaces the rejection.
-            await WriteRowsAsync();
+            await AwaitRowsInFlightAsync();
         }
 
-        // Clients find a statement's response by its index, so a warning about SET gets its own only where there is no other.
-        if (entities.Count == 0)
+        return entities;
+
+        // Consecutive rows for one stream or table share batches. Any other statement waits until they are written.
+        bool MustAwaitRowsBefore(Statement statement)
         {
-            var names = session.Settings.Keys.Except(request.Settings.Keys);
-            entities.AddRange(KnownSettings.Session.Check(names).Select(
-                warning => JsonSerializer.SerializeToUtf8Bytes(new WarningEntity("SET", warning), EntityJson.Relaxed.Entity)));
+            if (rowsInFlight.Count == 0)
+            {
+                return false;
+            }
+
+            var hasSameTarget = statement is InsertValues insert && insert.Name == rowsInFlight[0].Insert.Name;
+            return !hasSameTarget || rowsInFlight.Count == MaxWaitingRows;
         }
 
-        await ApiJson.RespondAsync(context, ApiJson.Bytes(writer =>
+        async Task AwaitRowsInFlightAsync()
         {
-            writer.WriteStartArray();
-            entities.ForEach(entity => writer.WriteRawValue(entity, skipInputValidation: true));
-            writer.WriteEndArray();
-        }));
+            var sent = rowsInFlight;
+            rowsInFlight = [];
+            await Task.WhenAll(sent.Select(row => row.Written)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            foreach (var (insert, written) in sent)
+            {
+                await WriteErrorAsync(insert, entities, () => written);
+            }
+        }
+
+        async Task RunStatementAsync(Statement statement)
+        {
+            if (statement is InsertValues insert)
+            {
+                // The list keeps no values, because their memory is released with the statement.
+                var written = await StartInsertAsync(insert, node, session, context.Rights(), context.RequestAborted);
+                rowsInFlight.Add((insert with { Values = [] }, written));
+                return;
+            }
+
+            var entity = await ExecuteAsync(statement, node, session, context.Rights(), context.RequestAborted);
+            if (entity is not null)
+            {
+                // The response copies the entity into a growing buffer. Results of changes are not counted: they are
+                // small, and the request must not fail after the change.
+                requestBudget?.Add(CommandId.Of(statement) is null ? 4L * entity.Length : 0);
+                entities.Add(entity);
+            }
+        }
     }
+
+    private static byte[] SerializeEntity(Entity entity) =>
+        JsonSerializer.SerializeToUtf8Bytes(entity, EntityJson.Relaxed.Entity);
 
     /// <summary>Runs the work, and attaches the statement to any error.</summary>
     private static async Task WriteErrorAsync(Statement statement, List<byte[]> entities, Func<Task> work)
@@ -124,7 +151,8 @@ internal static class StatementsEndpoint
         catch (Exception e) when (e is SqlException or ClientException or RegistryException or RejectedException)
         {
             var error = SqlRoutes.ErrorOf(e)!;
-            var code = e is SqlException && error.Code == ApiException.BadRequest ? ApiException.BadStatement : error.Code;
+            var isBadStatement = e is SqlException && error.Code == ApiException.BadRequest;
+            var code = isBadStatement ? ApiException.BadStatement : error.Code;
             throw new ApiException(code, error.Message, e) { Statement = RedactedText.Of(statement), Entities = entities };
         }
     }
@@ -185,17 +213,17 @@ internal static class StatementsEndpoint
             case TerminateQuery { Id: { } id }
                 when node.Readers.Running.FirstOrDefault(query => query.Id.Equals(id, StringComparison.OrdinalIgnoreCase)) is { } query:
                 rights.CheckEnd(node.Readers.UserOf(query.Id));
-                return JsonSerializer.SerializeToUtf8Bytes(
-                    new TerminatedQuery(RedactedText.Of(statement), query.Id, node.Readers.Close(query.Id)), EntityJson.Relaxed.Entity);
+                var text = RedactedText.Of(statement);
+                var wasTerminated = node.Readers.Close(query.Id);
+                return SerializeEntity(new TerminatedQuery(text, query.Id, wasTerminated));
             case var _ when StatementResponses.Handles(statement):
-                return await node.RespondAsync(statement, session, rights, cancellation) is { } entity
-                    ? JsonSerializer.SerializeToUtf8Bytes(entity, EntityJson.Relaxed.Entity)
-                    : null;
+                var entity = await node.RespondAsync(statement, session, rights, cancellation);
+                return entity is null ? null : SerializeEntity(entity);
             default:
                 var outcome = await node.SubmitAsync(statement, session.Settings, rights, cancellation);
                 var warnings = outcome.Warning?.Split('\n') ?? [];
-                var ofSystem = statement is AlterSystem alter ? KnownSettings.CheckSystem(alter.Name) : null;
-                return EntityOf(statement, outcome, [.. warnings, ofSystem, .. KnownSettings.Session.Check(session.Settings.Keys)]);
+                var systemSettingWarning = statement is AlterSystem alter ? KnownSettings.CheckSystem(alter.Name) : null;
+                return EntityOf(statement, outcome, [.. warnings, systemSettingWarning, .. KnownSettings.Session.Check(session.Settings.Keys)]);
         }
     }
 

@@ -26,8 +26,8 @@ internal static class TerminateEndpoint
 
         var catalog = node.Engine.Catalog;
         var rights = context.Rights();
-        bool Deletes(Source source) => !source.IsReadOnly && patterns.Exists(pattern => pattern.IsMatch(source.Topic));
-        foreach (var source in catalog.Sources.Values.Where(Deletes))
+        bool ShouldDeleteTopic(Source source) => !source.IsReadOnly && patterns.Exists(pattern => pattern.IsMatch(source.Topic));
+        foreach (var source in catalog.Sources.Values.Where(ShouldDeleteTopic))
         {
             // Check the rights before anything is terminated.
             rights.Require(Operation.Delete, source, shownAs: "a stream or table");
@@ -35,23 +35,27 @@ internal static class TerminateEndpoint
 
         if (node.Engine.Queries.Count > 0)
         {
-            await RunAsync("TERMINATE ALL;");
+            await SubmitStatementAsync("TERMINATE ALL;");
         }
 
         // Drop a stream or table only after those that are derived from it.
-        for (var left = catalog.Sources.Values.ToList(); left.Count > 0;)
+        var remaining = catalog.Sources.Values.ToList();
+        while (remaining.Count > 0)
         {
-            var source = left.Find(candidate => !catalog.DerivedFrom(candidate.Name)
-                .Any(name => left.Exists(other => other.Name == name))) ?? left[0];
-            left.Remove(source);
-            await RunAsync(
-                $"DROP {(source.IsTable ? "TABLE" : "STREAM")} IF EXISTS "
-                    + $"`{source.Name}`{(Deletes(source) && !left.Exists(other => other.Topic == source.Topic) ? " DELETE TOPIC" : "")};");
+            var source = remaining.Find(candidate => !HasRemainingDependents(candidate)) ?? remaining[0];
+            remaining.Remove(source);
+            var kind = source.IsTable ? "TABLE" : "STREAM";
+            var deletesTopic = ShouldDeleteTopic(source) && !remaining.Exists(other => other.Topic == source.Topic);
+            var deleteClause = deletesTopic ? " DELETE TOPIC" : "";
+            await SubmitStatementAsync($"DROP {kind} IF EXISTS `{source.Name}`{deleteClause};");
         }
 
         await ApiJson.RespondAsync(context, """{"@type":"currentStatus","message":"Cluster terminated"}"""u8.ToArray());
 
-        async Task RunAsync(string statement) =>
+        bool HasRemainingDependents(Source source) =>
+            catalog.DerivedFrom(source.Name).Any(name => remaining.Exists(other => other.Name == name));
+
+        async Task SubmitStatementAsync(string statement) =>
             await node.SubmitAsync(node.Engine.Parse(statement)[0], new Dictionary<string, string>(), rights, context.RequestAborted);
     }
 }

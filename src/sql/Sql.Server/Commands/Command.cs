@@ -20,8 +20,13 @@ internal sealed record Command(
     private const int CurrentVersion = 18;
 
     public static Command Of(
-        string statement, IReadOnlyDictionary<string, string> properties, IReadOnlyDictionary<string, string> serverProperties) =>
-        new(statement.EndsWith(';') ? statement : statement + ";", ToJson(properties), ToJson(serverProperties), null, CurrentVersion);
+        string statement,
+        IReadOnlyDictionary<string, string> properties,
+        IReadOnlyDictionary<string, string> serverProperties)
+    {
+        var terminated = statement.EndsWith(';') ? statement : statement + ";";
+        return new Command(terminated, ToJson(properties), ToJson(serverProperties), Plan: null, CurrentVersion);
+    }
 
     /// <summary>What stands in the place of a statement that starts a view. The plan has the statement itself.</summary>
     /// <remarks>Earlier versions skip what they cannot parse. They parse this, and then wait at the plan that they do not know.</remarks>

@@ -7,7 +7,7 @@ using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Commands;
 
-/// <summary>What a record of a command topic means, after the records before it.</summary>
+/// <summary>A parsed record of the command topic, resolved against the catalog that earlier records built.</summary>
 /// <param name="Change">Null if there is nothing to change.</param>
 internal sealed record CommandRecord(Command Command, Statement Statement, Change? Change)
 {
@@ -15,10 +15,13 @@ internal sealed record CommandRecord(Command Command, Statement Statement, Chang
     public const string OriginHeader = "milena.mirror";
 
     /// <returns>Null unless a mirror has written the record.</returns>
-    public static string? OriginOf(ConsumedRecord<string, byte[]> record) =>
-        record.Headers.FirstOrDefault(header => header.Key == OriginHeader).Value is { } value ? Encoding.UTF8.GetString(value) : null;
+    public static string? OriginOf(ConsumedRecord<string, byte[]> record)
+    {
+        var origin = record.Headers.FirstOrDefault(header => header.Key == OriginHeader).Value;
+        return origin is null ? null : Encoding.UTF8.GetString(origin);
+    }
 
-    /// <exception cref="SqlException">The statement makes no sense.</exception>
+    /// <exception cref="SqlException">The statement is invalid.</exception>
     /// <inheritdoc cref="SavedPlan.Read" path="/exception"/>
     public static CommandRecord Read(ConsumedRecord<string, byte[]> record, Engine engine)
     {
@@ -28,16 +31,30 @@ internal sealed record CommandRecord(Command Command, Statement Statement, Chang
             throw new SqlException("There is not exactly one statement in the record.");
         }
 
-        // A record without a plan was written by ksqlDB.
         var plan = record.Headers.FirstOrDefault(header => header.Key == SavedPlan.Header).Value;
-        var change = plan is null ? engine.Prepare(statement, engine.Settings.With(command.Settings), isOld: true) : SavedPlan.Read(plan, statement);
+        Change? change;
+        if (plan is null)
+        {
+            // A record without a plan was written by ksqlDB.
+            change = engine.Prepare(statement, engine.Settings.With(command.Settings), isOld: true);
+        }
+        else
+        {
+            change = SavedPlan.Read(plan, statement);
+        }
+
         if (change is AddQuery add && command.IsServerError(QueryOptions.Guarantee, add.Settings[QueryOptions.Guarantee]))
         {
             // The guarantee came from the server's settings, which may have changed since. The current setting applies to the query.
             change = add with { Settings = add.Settings.With(QueryOptions.Guarantee, null) };
         }
 
-        statement.Text = change is AddQuery { View: not null } view ? view.Sink.Text : statement.Text;
+        if (change is AddQuery { View: not null } view)
+        {
+            // The record holds only a placeholder for the view's statement.
+            statement.Text = view.Sink.Text;
+        }
+
         return new CommandRecord(command, statement, change);
     }
 }

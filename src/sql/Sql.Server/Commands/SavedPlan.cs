@@ -100,28 +100,8 @@ internal sealed record SavedPlan(
     private static SavedPlan Of(Change change) => change switch
     {
         AddSource add => new SavedPlan("source", Sink: SavedSource.Of(add.Source), OrReplace: add.OrReplace),
-        AddQuery add => new SavedPlan(
-            "query",
-            add.Id,
-            SavedSource.Of(add.Sink),
-            add.CreatesSink,
-            add.OrReplace,
-            add.Settings.All,
-            add.Begins?.ToDictionary(topic => topic.Key, topic => topic.Value.Offsets))
-        {
-            View = add.View is null ? null : SavedViewQuery.Of(add.View, add.Sink),
-            Change = add.View is not null ? "view" : (add.KeepsColumns ? "replace" : "query") + (HasExactLiterals(add.Query) ? ExactLiterals : ""),
-            Topics = add.Begins?.Where(topic => topic.Value.Id is not null).ToDictionary(topic => topic.Key, topic => topic.Value.Id!.Value),
-            Expected = add.Expected,
-            MovesStreams = add.MovesStreams,
-            BindsAll = true,
-            ExactNumbers = true,
-            IsPaused = add.IsPaused,
-        },
-        RemoveSource remove => new SavedPlan("drop", Name: remove.Name, IsTable: remove.IsTable, DeletesTopic: remove.DeletesTopic)
-        {
-            Topics = remove.Topic is var (topic, id) ? new Dictionary<string, Guid> { [topic] = id } : null,
-        },
+        AddQuery add => FromAddQuery(add),
+        RemoveSource remove => FromRemoveSource(remove),
         AlterColumns alter => new SavedPlan("alter", Sink: SavedSource.Of(alter.Source)),
         PauseOrResume { NewGroups: { } groups } resume => new SavedPlan(ResumeInNewGroups, resume.Id, Groups: groups),
         PauseOrResume pause => new SavedPlan(pause.IsPaused ? "pause" : "resume", pause.Id),
@@ -131,6 +111,48 @@ internal sealed record SavedPlan(
         RemoveType remove => new SavedPlan("drop-type", Name: remove.Name),
         _ => throw new InvalidOperationException($"A {change.GetType().Name} cannot be saved."),
     };
+
+    private static SavedPlan FromAddQuery(AddQuery add) => new(
+        GetChangeKind(add),
+        add.Id,
+        SavedSource.Of(add.Sink),
+        add.CreatesSink,
+        add.OrReplace,
+        add.Settings.All,
+        add.Begins?.ToDictionary(topic => topic.Key, topic => topic.Value.Offsets))
+    {
+        View = add.View is null ? null : SavedViewQuery.Of(add.View, add.Sink),
+        Topics = add.Begins?.Where(topic => topic.Value.Id is not null)
+            .ToDictionary(topic => topic.Key, topic => topic.Value.Id!.Value),
+        Expected = add.Expected,
+        MovesStreams = add.MovesStreams,
+        BindsAll = true,
+        ExactNumbers = true,
+        IsPaused = add.IsPaused,
+    };
+
+    private static string GetChangeKind(AddQuery add)
+    {
+        if (add.View is not null)
+        {
+            return "view";
+        }
+
+        var kind = add.KeepsColumns ? "replace" : "query";
+        return HasExactLiterals(add.Query) ? kind + ExactLiterals : kind;
+    }
+
+    private static SavedPlan FromRemoveSource(RemoveSource remove)
+    {
+        var plan = new SavedPlan("drop", Name: remove.Name, IsTable: remove.IsTable, DeletesTopic: remove.DeletesTopic);
+        if (remove.Topic is null)
+        {
+            return plan;
+        }
+
+        var (topic, id) = remove.Topic.Value;
+        return plan with { Topics = new Dictionary<string, Guid> { [topic] = id } };
+    }
 
     /// <summary>An expression as earlier versions ran it: -2147483648 was a BIGINT, and decimals were rounded to 28 digits.</summary>
     /// <remarks>The state of a query has these types, and the queries that read its results may still run on nodes of those versions.</remarks>
@@ -144,33 +166,37 @@ internal sealed record SavedPlan(
 
     private static bool HasExactLiterals(Query query)
     {
-        var has = false;
+        var found = false;
         query.Replace(part =>
         {
-            has |= part is Literal { Value: int.MinValue or long.MinValue or WideDecimal };
+            found |= part is Literal { Value: int.MinValue or long.MinValue or WideDecimal };
             return null;
         });
-        return has;
+        return found;
     }
 
-    private AddQuery QueryOf(Query query, string text) =>
-        new(
-            Id,
-            ExactNumbers ? query : query.Replace(AsEarlier),
-            Sink!.ToSource(CreatesSink ? text : ""),
-            CreatesSink,
-            OrReplace,
-            new SqlSettings(Settings ?? new Dictionary<string, string>()))
+    private Guid? FindTopicId(string topic) => Topics is not null && Topics.TryGetValue(topic, out var id) ? id : null;
+
+    private AddQuery QueryOf(Query query, string text)
+    {
+        if (!ExactNumbers)
+        {
+            query = query.Replace(AsEarlier);
+        }
+
+        var sink = Sink!.ToSource(CreatesSink ? text : "");
+        var settings = new SqlSettings(Settings ?? new Dictionary<string, string>());
+        return new AddQuery(Id, query, sink, CreatesSink, OrReplace, settings)
         {
             Begins = Begins?.ToDictionary(
-                topic => topic.Key,
-                topic => new TopicStart(topic.Value, Topics is not null && Topics.TryGetValue(topic.Key, out var id) ? id : null)),
+                topic => topic.Key, topic => new TopicStart(topic.Value, FindTopicId(topic.Key))),
             Expected = Expected,
             MovesStreams = MovesStreams,
             BindsAll = BindsAll,
             IsPaused = IsPaused,
             KeepsColumns = Change.StartsWith("replace", StringComparison.Ordinal),
         };
+    }
 }
 
 /// <summary>This node does not understand a statement that nodes of a later version apply.</summary>
@@ -219,14 +245,7 @@ internal sealed record SavedSource(
         source.KeyDelimiter,
         source.ValueDelimiter,
         source.WrapsSingleValue,
-        source.Window is not { } window
-            ? null
-            : new SavedWindow(
-                window.Kind,
-                Ms(window.Size),
-                Ms(window.Advance),
-                window.Retention is { } retention ? Ms(retention) : null,
-                window.Grace is { } grace ? Ms(grace) : null),
+        ToSavedWindow(source.Window),
         [.. source.Headers.Select(header => Of(header.Column) with { Header = header.Header })],
         source.TimeColumn,
         source.TimeFormat,
@@ -242,9 +261,7 @@ internal sealed record SavedSource(
         KeyDelimiter = KeyDelimiter ?? ",",
         ValueDelimiter = ValueDelimiter ?? ",",
         WrapsSingleValue = WrapsSingleValue ?? true,
-        Window = Window is null ? null : new WindowClause(
-            Window.Kind, TimeSpan.FromMilliseconds(Window.SizeMs), TimeSpan.FromMilliseconds(Window.AdvanceMs), TimeOf(Window.RetentionMs),
-            TimeOf(Window.GraceMs)),
+        Window = Window is null ? null : ToWindowClause(Window),
         Headers = [.. (Headers ?? []).Select(header => (ColumnOf(header), header.Header))],
         TimeColumn = TimeColumn,
         TimeFormat = TimeFormat,
@@ -258,6 +275,25 @@ internal sealed record SavedSource(
     /// <param name="named">Other types, by name.</param>
     public static SqlType TypeOf(string text, IReadOnlyDictionary<string, SqlType>? named = null) =>
         ((CreateType)Parser.Parse($"CREATE TYPE t AS {text};", named ?? NoTypes)[0]).Type;
+
+    private static SavedWindow? ToSavedWindow(WindowClause? window)
+    {
+        if (window is null)
+        {
+            return null;
+        }
+
+        var retentionMs = (long?)window.Retention?.TotalMilliseconds;
+        var graceMs = (long?)window.Grace?.TotalMilliseconds;
+        return new SavedWindow(window.Kind, Ms(window.Size), Ms(window.Advance), retentionMs, graceMs);
+    }
+
+    private static WindowClause ToWindowClause(SavedWindow window) => new(
+        window.Kind,
+        TimeSpan.FromMilliseconds(window.SizeMs),
+        TimeSpan.FromMilliseconds(window.AdvanceMs),
+        TimeOf(window.RetentionMs),
+        TimeOf(window.GraceMs));
 
     private static SavedColumn Of(Column column) => new(column.Name, column.Type.ToString());
 

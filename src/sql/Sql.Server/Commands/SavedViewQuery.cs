@@ -55,7 +55,7 @@ internal sealed record SavedViewQuery(
         }
 
         var sink = query.Sink;
-        var exact = ExactTypes?.Zip(sink.Keys.Concat(sink.Values), (type, column) => new Column(column.Name, TypeOf(type))).ToList();
+        var exactColumns = ParseExactColumns(sink);
         var text = new ViewQuery(Query, Dialect == Postgres) { TimeZone = TimeZone, SearchPath = SearchPath };
         var grace = GraceMs is { } ms ? TimeSpan.FromMilliseconds(ms) : (TimeSpan?)null;
         return query with
@@ -65,21 +65,44 @@ internal sealed record SavedViewQuery(
             {
                 IsMaintained = true,
                 View = IsMaterializedView ? new ViewDefinition(Query) : null,
-                Exact = exact is null ? null : new ExactColumns(exact[..sink.Keys.Count], exact[sink.Keys.Count..], PostgresViews.Instance),
+                Exact = exactColumns,
             },
         };
+    }
+
+    private ExactColumns? ParseExactColumns(Source sink)
+    {
+        if (ExactTypes is null)
+        {
+            return null;
+        }
+
+        var columns = ExactTypes
+            .Zip(sink.Keys.Concat(sink.Values), (type, column) => new Column(column.Name, TypeOf(type)))
+            .ToList();
+        return new ExactColumns(columns[..sink.Keys.Count], columns[sink.Keys.Count..], PostgresViews.Instance);
     }
 
     /// <summary>As ksqlDB's dialect writes types, with PostgreSQL's own in back-ticks.</summary>
     private static string TextOf(SqlType type) => type switch
     {
         ArrayType array => $"ARRAY<{TextOf(array.Item)}>",
-        StructType of => $"STRUCT<{string.Join(", ", of.Fields.Select(field => $"`{field.Name}` {TextOf(field.Type)}"))}>",
-        _ => PgTypes.Find(type.ToString()) == type ? $"`{type}`" : type.ToString(),
+        StructType structType => $"STRUCT<{string.Join(", ", structType.Fields.Select(field => $"`{field.Name}` {TextOf(field.Type)}"))}>",
+        _ when PgTypes.Find(type.ToString()) == type => $"`{type}`",
+        _ => type.ToString(),
     };
 
-    private static SqlType TypeOf(string text) => SavedSource.TypeOf(
-        text,
-        Lexer.Scan(text).Where(token => token.Kind == TokenKind.QuotedName).Select(token => token.Text).Distinct()
-            .Where(name => PgTypes.Find(name) is not null).ToDictionary(name => name, name => PgTypes.Find(name)!));
+    private static SqlType TypeOf(string text)
+    {
+        var postgresTypes = new Dictionary<string, SqlType>();
+        foreach (var token in Lexer.Scan(text))
+        {
+            if (token.Kind == TokenKind.QuotedName && PgTypes.Find(token.Text) is { } type)
+            {
+                postgresTypes.TryAdd(token.Text, type);
+            }
+        }
+
+        return SavedSource.TypeOf(text, postgresTypes);
+    }
 }

@@ -20,34 +20,47 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
 
     public async Task<Entity> AssertAsync(string text, AssertTopic assert, SqlSettings settings, CancellationToken cancellation)
     {
-        await HoldsAsync(
-            () => ProblemAsync(assert, cancellation), assert.Timeout ?? Usual("ksql.assert.topic.default.timeout.ms", settings), cancellation);
+        var timeout = assert.Timeout ?? Usual("ksql.assert.topic.default.timeout.ms", settings);
+        await HoldsAsync(() => ProblemAsync(assert, cancellation), timeout, cancellation);
         return new AssertedTopic(text, assert.Topic, assert.Exists);
     }
 
     public async Task<Entity> AssertAsync(string text, AssertSchema assert, SqlSettings settings, CancellationToken cancellation)
     {
         var registry = schemas ?? throw new SqlException("There is no schema registry that could be asked.");
-        await HoldsAsync(
-            () => ProblemAsync(assert, registry, cancellation),
-            assert.Timeout ?? Usual("ksql.assert.schema.default.timeout.ms", settings),
-            cancellation);
+        var timeout = assert.Timeout ?? Usual("ksql.assert.schema.default.timeout.ms", settings);
+        await HoldsAsync(() => ProblemAsync(assert, registry, cancellation), timeout, cancellation);
         return new AssertedSchema(text, assert.Subject, assert.Id, assert.Exists);
     }
 
-    private static TimeSpan Usual(string setting, SqlSettings settings) =>
-        TimeSpan.FromMilliseconds(settings[setting] is not { } text ? UsualTimeoutMs
-            : int.TryParse(text, CultureInfo.InvariantCulture, out var ms) && ms >= 0 ? ms
-            : throw new SqlException($"{setting} takes a number of milliseconds, and not '{text}'."));
+    private static TimeSpan Usual(string setting, SqlSettings settings)
+    {
+        if (settings[setting] is not { } text)
+        {
+            return TimeSpan.FromMilliseconds(UsualTimeoutMs);
+        }
+
+        if (!int.TryParse(text, CultureInfo.InvariantCulture, out var ms) || ms < 0)
+        {
+            throw new SqlException($"{setting} takes a number of milliseconds, and not '{text}'.");
+        }
+
+        return TimeSpan.FromMilliseconds(ms);
+    }
 
     private static async Task<string?> ProblemAsync(AssertSchema assert, ISchemaRegistry registry, CancellationToken cancellation)
     {
         bool exists;
         try
         {
-            exists = assert.Subject is null
-                ? await registry.GetAsync(assert.Id!.Value, cancellation: cancellation) is not null
-                : await HasAsync(registry, assert.Subject, assert.Id, cancellation);
+            if (assert.Subject is null)
+            {
+                exists = await registry.GetAsync(assert.Id!.Value, cancellation: cancellation) is not null;
+            }
+            else
+            {
+                exists = await HasAsync(registry, assert.Subject, assert.Id, cancellation);
+            }
         }
         catch (RegistryException e) when (IsNotFound(e))
         {
@@ -58,10 +71,15 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
             return $"Cannot check schema existence: {e.Message}";
         }
 
-        return exists == assert.Exists
-            ? null
-            : $"Schema with{(assert.Subject is null ? "" : $" subject name {assert.Subject}")}{(assert.Id is null ? "" : $" id {assert.Id}")} "
-                + $"{(exists ? "exists" : "does not exist")}";
+        if (exists == assert.Exists)
+        {
+            return null;
+        }
+
+        var subject = assert.Subject is null ? "" : $" subject name {assert.Subject}";
+        var id = assert.Id is null ? "" : $" id {assert.Id}";
+        var state = exists ? "exists" : "does not exist";
+        return $"Schema with{subject}{id} {state}";
     }
 
     /// <param name="id">Null for any schema.</param>
@@ -98,12 +116,19 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
             return $"Cannot check topic existence: {e.Message}";
         }
 
-        return !assert.Exists ? topic is null ? null : $"Topic {assert.Topic} exists"
-            : topic is null ? $"Topic {assert.Topic} does not exist"
-            : string.Join('\n', assert.Properties.Select(property => ProblemOf(property.Key, property.Value, topic)).OfType<string>())
-                    is { Length: > 0 } problems
-                ? problems
-            : null;
+        if (!assert.Exists)
+        {
+            return topic is null ? null : $"Topic {assert.Topic} exists";
+        }
+
+        if (topic is null)
+        {
+            return $"Topic {assert.Topic} does not exist";
+        }
+
+        var problems = assert.Properties.Select(property => ProblemOf(property.Key, property.Value, topic));
+        var message = string.Join('\n', problems.OfType<string>());
+        return message.Length > 0 ? message : null;
     }
 
     private static string? ProblemOf(string property, object? expected, TopicView topic)
@@ -114,9 +139,17 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
             "REPLICAS" => topic.Replicas.FirstOrDefault(),
             _ => null,
         };
-        return actual is null ? $"ASSERT TOPIC checks PARTITIONS and REPLICAS, and not {property}."
-            : expected is long number && number == actual ? null
-            : $"The topic {topic.Name} has {property.ToLowerInvariant()} = {actual}, and the assertion says {expected}.";
+        if (actual is null)
+        {
+            return $"ASSERT TOPIC checks PARTITIONS and REPLICAS, and not {property}.";
+        }
+
+        if (expected is long number && number == actual)
+        {
+            return null;
+        }
+
+        return $"The topic {topic.Name} has {property.ToLowerInvariant()} = {actual}, and the assertion says {expected}.";
     }
 
     /// <param name="findProblem">Returns null if the assertion holds.</param>
@@ -124,10 +157,10 @@ internal sealed class Assertions(ITopicView topics, ISchemaRegistry? schemas, Ti
     private async Task HoldsAsync(Func<Task<string?>> findProblem, TimeSpan timeout, CancellationToken cancellation)
     {
         var start = time.GetTimestamp();
-        var longest = timeout < MaxTimeout ? timeout : MaxTimeout;
+        var cappedTimeout = timeout < MaxTimeout ? timeout : MaxTimeout;
         while (await findProblem() is { } problem)
         {
-            if (time.GetElapsedTime(start) >= longest)
+            if (time.GetElapsedTime(start) >= cappedTimeout)
             {
                 throw new RejectedException(AssertionFailed, problem);
             }

@@ -8,8 +8,9 @@ internal sealed class ClusterTopics(MilenaClient client) : ITopicView
 {
     public async Task<IReadOnlyList<TopicView>> ListAsync(CancellationToken cancellation)
     {
-        var names = (await client.Admin.ListTopicsAsync(includeInternal: true, cancellation)).Select(topic => topic.Name).ToList();
-        return [.. (await FindAsync(names, cancellation)).Values.OrderBy(topic => topic.Name, StringComparer.Ordinal)];
+        var listings = await client.Admin.ListTopicsAsync(includeInternal: true, cancellation);
+        var topics = await FindAsync(listings.Select(topic => topic.Name).ToList(), cancellation);
+        return [.. topics.Values.OrderBy(topic => topic.Name, StringComparer.Ordinal)];
     }
 
     public async Task<IReadOnlyDictionary<string, TopicView>> FindAsync(IReadOnlyCollection<string> topics, CancellationToken cancellation)
@@ -20,9 +21,9 @@ internal sealed class ClusterTopics(MilenaClient client) : ITopicView
         }
 
         var found = await client.Admin.DescribeTopicsAsync(topics, cancellation: cancellation);
-        if (found.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } other)
+        if (found.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } unexpectedError)
         {
-            throw other;
+            throw unexpectedError;
         }
 
         return topics.Where(topic => !found.Errors.ContainsKey(topic))
@@ -36,10 +37,13 @@ internal sealed class ClusterTopics(MilenaClient client) : ITopicView
         var groups = (await client.Admin.ListGroupsAsync(cancellation: cancellation)).Select(group => group.Id).ToList();
         var described = await client.Admin.DescribeGroupsAsync(groups, cancellation: cancellation);
         // Groups that have ended since they were listed have no consumers. One consumer counts for each of its partitions, as in ksqlDB.
-        return groups.Where(group => !described.Errors.ContainsKey(group))
-            .SelectMany(group =>
-                described[group].Members.SelectMany(member => member.Partitions).Select(partition => (partition.Topic, Group: group)))
-            .GroupBy(reader => reader.Topic)
+        var assignments =
+            from groupId in groups
+            where !described.Errors.ContainsKey(groupId)
+            from member in described[groupId].Members
+            from partition in member.Partitions
+            select (partition.Topic, Group: groupId);
+        return assignments.GroupBy(reader => reader.Topic)
             .ToDictionary(topic => topic.Key, topic => (topic.Count(), topic.Select(reader => reader.Group).Distinct().Count()));
     }
 
@@ -53,16 +57,15 @@ internal sealed class ClusterTopics(MilenaClient client) : ITopicView
             partitions.ToDictionary(partition => partition, _ => OffsetSpec.Earliest), cancellation: cancellation);
         var ends = await client.Admin.ListOffsetsAsync(
             partitions.ToDictionary(partition => partition, _ => OffsetSpec.Latest), cancellation: cancellation);
-        return
-        [
-            .. partitions.GroupBy(partition => partition.Topic).Select(topic => new TopicOffsets(
-                topic.Key,
-                [.. topic.Select(partition =>
-                    new PartitionOffsets(
-                        partition.Partition,
-                        starts[partition].Offset ?? 0,
-                        ends[partition].Offset ?? 0,
-                        committed.TryGetValue(partition, out var offset) ? offset.Offset : 0))])),
-        ];
+        var partitionsByTopic = partitions.GroupBy(partition => partition.Topic);
+        return [.. partitionsByTopic.Select(topic => new TopicOffsets(topic.Key, [.. topic.Select(GetOffsets)]))];
+
+        PartitionOffsets GetOffsets(TopicPartition partition)
+        {
+            var logStartOffset = starts[partition].Offset ?? 0;
+            var logEndOffset = ends[partition].Offset ?? 0;
+            var committedOffset = committed.TryGetValue(partition, out var offset) ? offset.Offset : 0;
+            return new PartitionOffsets(partition.Partition, logStartOffset, logEndOffset, committedOffset);
+        }
     }
 }

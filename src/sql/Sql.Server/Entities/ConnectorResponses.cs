@@ -17,17 +17,15 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
     public async Task<Entity> CreateAsync(string text, CreateConnector create, CancellationToken cancellation)
     {
         var config = create.Properties.Where(property => property.Value is not null)
-            .ToDictionary(
-                property => property.Key,
-                property => property.Value is bool flag ? flag ? "true" : "false" : Convert.ToString(property.Value, CultureInfo.InvariantCulture)!);
+            .ToDictionary(property => property.Key, property => FormatConfigValue(property.Value));
         if (string.IsNullOrWhiteSpace(config.GetValueOrDefault(ClassSetting)))
         {
             throw new SqlException($"The connector {create.Name} needs the property '{ClassSetting}'. SHOW CONNECTOR PLUGINS lists what there is.");
         }
 
         // Names that differ in upper and lower case only would be hard to tell apart in statements.
-        if ((await TryAsync("The connectors cannot be listed", () => worker.ListAsync(cancellation)))
-            .Any(name => name.Equals(create.Name, StringComparison.OrdinalIgnoreCase)))
+        var existingNames = await TryAsync("The connectors cannot be listed", () => worker.ListAsync(cancellation));
+        if (existingNames.Any(name => name.Equals(create.Name, StringComparison.OrdinalIgnoreCase)))
         {
             // ksqlDB's Java client knows this warning by "already exists", and that of DROP CONNECTOR IF EXISTS by "not exist".
             var message = $"Connector {create.Name} already exists";
@@ -41,12 +39,17 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
 
         config["name"] = create.Name;
         var info = await TryAsync("Failed to create connector", () => worker.CreateAsync(create.Name, config, cancellation));
-        var wanted = create.IsSource ? "source" : "sink";
-        Warning[] ofType = info.Type is "source" or "sink" && info.Type != wanted
-            ? [new Warning($"{create.Name} is a {info.Type} connector, and no {wanted}.")]
-            : [];
-        var shown = info.Config.ToDictionary(setting => setting.Key, setting => Redactor.Shown(setting.Key, setting.Value));
-        return new CreatedConnector(text, info with { Config = shown }) { Warnings = [.. ofType, .. info.Warnings ?? []] };
+        var warnings = new List<Warning>();
+        var declaredType = GetTypeName(create.IsSource);
+        if (info.Type is "source" or "sink" && info.Type != declaredType)
+        {
+            warnings.Add(new Warning($"{create.Name} is a {info.Type} connector, and no {declaredType}."));
+        }
+
+        warnings.AddRange(info.Warnings ?? []);
+        var redactedConfig = info.Config.ToDictionary(
+            setting => setting.Key, setting => Redactor.Shown(setting.Key, setting.Value));
+        return new CreatedConnector(text, info with { Config = redactedConfig }) { Warnings = warnings };
     }
 
     public async Task<Entity> DropAsync(string text, DropConnector drop, CancellationToken cancellation)
@@ -75,7 +78,7 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
             try
             {
                 var info = await worker.DescribeAsync(name, cancellation);
-                if (show.IsSource is null || info.Type == (show.IsSource.Value ? "source" : "sink"))
+                if (show.IsSource is null || info.Type == GetTypeName(show.IsSource.Value))
                 {
                     var status = await worker.StatusAsync(name, cancellation);
                     connectors.Add(new ConnectorEntity(name, info.Type, info.Config.GetValueOrDefault(ClassSetting), Summary(status))
@@ -114,7 +117,10 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
         catch (RejectedException e)
         {
             // Workers before Kafka 2.5 do not track topics, and later workers may have tracking disabled.
-            warnings = e.Status == NotFound ? [] : [new Warning($"The connector's topics are not shown: {e.Message}")];
+            if (e.Status != NotFound)
+            {
+                warnings = [new Warning($"The connector's topics are not shown: {e.Message}")];
+            }
         }
 
         var sources = catalog.Sources.Values.Where(source => topics.Contains(source.Topic))
@@ -125,6 +131,15 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
         };
     }
 
+    private static string GetTypeName(bool isSource) => isSource ? "source" : "sink";
+
+    private static string FormatConfigValue(object? value) => value switch
+    {
+        true => "true",
+        false => "false",
+        _ => Convert.ToString(value, CultureInfo.InvariantCulture)!,
+    };
+
     private static string Summary(ConnectorStatus status)
     {
         if (status.Connector.State != IsRunning)
@@ -133,20 +148,21 @@ internal sealed class ConnectorResponses(IConnectWorker worker)
         }
 
         var running = status.Tasks.Count(task => task.State == IsRunning);
-        return $"{(running == 0 && status.Tasks.Count > 0 ? "WARNING" : IsRunning)} ({running}/{status.Tasks.Count} tasks RUNNING)";
+        var state = running == 0 && status.Tasks.Count > 0 ? "WARNING" : IsRunning;
+        return $"{state} ({running}/{status.Tasks.Count} tasks RUNNING)";
     }
 
-    private static async Task<T> TryAsync<T>(string failure, Func<Task<T>> ask)
+    private static async Task<T> TryAsync<T>(string errorPrefix, Func<Task<T>> call)
     {
         try
         {
-            return await ask();
+            return await call();
         }
         catch (RejectedException e)
         {
-            throw Failed(failure, e);
+            throw Failed(errorPrefix, e);
         }
     }
 
-    private static RejectedException Failed(string failure, RejectedException cause) => new(cause.ErrorCode, $"{failure}: {cause.Message}", cause);
+    private static RejectedException Failed(string prefix, RejectedException cause) => new(cause.ErrorCode, $"{prefix}: {cause.Message}", cause);
 }

@@ -28,10 +28,13 @@ internal static class FunctionResponses
 
     private static FunctionForm FormOf(Signature form)
     {
-        var arguments = form.Parameters
-            .Select((type, index) =>
-                new FunctionArgument(form.Names[index], type.ToString(), "", form.IsVariadic && index == form.Parameters.Count - 1))
-            .ToList();
+        var arguments = new List<FunctionArgument>();
+        foreach (var (index, type) in form.Parameters.Index())
+        {
+            var isVariadic = form.IsVariadic && index == form.Parameters.Count - 1;
+            arguments.Add(new FunctionArgument(form.Names[index], type.ToString(), Description: "", isVariadic));
+        }
+
         return new FunctionForm(arguments, form.Result.ToString(), "", [.. arguments.Select(argument => argument.Type)]);
     }
 }

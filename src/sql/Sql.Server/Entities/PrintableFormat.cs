@@ -22,29 +22,52 @@ internal sealed record PrintableFormat(string Name, Func<ReadOnlyMemory<byte>, C
 
     /// <summary>The value formats, the most specific first. The last one matches any bytes.</summary>
     /// <param name="registry">Null if there is no schema registry.</param>
-    public static IReadOnlyList<PrintableFormat> OfValues(ISchemaRegistry? registry) =>
-    [
-        .. registry is null
-            ? Array.Empty<PrintableFormat>()
-            : [Registered("AVRO", SchemaFormat.Avro, registry), Registered("PROTOBUF", SchemaFormat.Protobuf, registry)],
-        new("JSON", (data, _) => new(IsJson(data) ? TextOf(data.Span) : null)),
-        .. registry is null ? Array.Empty<PrintableFormat>() : [Registered("JSON_SR", SchemaFormat.Json, registry)],
-        new("KAFKA_INT", (data, _) => new(data.Length == sizeof(int) ? Text(BinaryPrimitives.ReadInt32BigEndian(data.Span)) : null)),
-        new("KAFKA_BIGINT", (data, _) => new(data.Length == sizeof(long) ? Text(BinaryPrimitives.ReadInt64BigEndian(data.Span)) : null)),
-        new("KAFKA_DOUBLE", (data, _) => new(data.Length == sizeof(double) ? Values.TextOf(BinaryPrimitives.ReadDoubleBigEndian(data.Span)) : null)),
-        new("KAFKA_STRING", (data, _) => new(TextOf(data.Span))),
-        new("UNRECOGNISED_BYTES", (data, _) => new(Escaped(data.Span))),
-    ];
+    public static IReadOnlyList<PrintableFormat> OfValues(ISchemaRegistry? registry)
+    {
+        var formats = new List<PrintableFormat>();
+        if (registry is not null)
+        {
+            formats.Add(Registered("AVRO", SchemaFormat.Avro, registry));
+            formats.Add(Registered("PROTOBUF", SchemaFormat.Protobuf, registry));
+        }
+
+        AddFormat("JSON", data => IsJson(data) ? TextOf(data.Span) : null);
+        if (registry is not null)
+        {
+            formats.Add(Registered("JSON_SR", SchemaFormat.Json, registry));
+        }
+
+        AddFixedSizeFormat("KAFKA_INT", sizeof(int), data => Text(BinaryPrimitives.ReadInt32BigEndian(data)));
+        AddFixedSizeFormat("KAFKA_BIGINT", sizeof(long), data => Text(BinaryPrimitives.ReadInt64BigEndian(data)));
+        AddFixedSizeFormat(
+            "KAFKA_DOUBLE", sizeof(double), data => Values.TextOf(BinaryPrimitives.ReadDoubleBigEndian(data)));
+        AddFormat("KAFKA_STRING", data => TextOf(data.Span));
+        AddFormat("UNRECOGNISED_BYTES", data => Escaped(data.Span));
+        return formats;
+
+        void AddFormat(string name, Func<ReadOnlyMemory<byte>, string?> print) =>
+            formats.Add(new PrintableFormat(name, (data, _) => ValueTask.FromResult(print(data))));
+
+        void AddFixedSizeFormat(string name, int size, Func<ReadOnlySpan<byte>, string> print) =>
+            AddFormat(name, data => data.Length == size ? print(data.Span) : null);
+    }
 
     /// <summary>The key formats: each value format, with and without a window.</summary>
     public static IReadOnlyList<PrintableFormat> OfKeys(ISchemaRegistry? registry)
     {
-        var plain = OfValues(registry);
-        return
-        [
-            .. plain.SkipLast(1).SelectMany(format => new[] { InSession(format), InWindow("HOPPING", format), InWindow("TUMBLING", format), format }),
-            plain[^1]
-        ];
+        var valueFormats = OfValues(registry);
+        var keyFormats = new List<PrintableFormat>();
+        foreach (var format in valueFormats.SkipLast(1))
+        {
+            keyFormats.Add(InSession(format));
+            keyFormats.Add(InWindow("HOPPING", format));
+            keyFormats.Add(InWindow("TUMBLING", format));
+            keyFormats.Add(format);
+        }
+
+        // The last format matches any bytes, so it has no windowed variants.
+        keyFormats.Add(valueFormats[^1]);
+        return keyFormats;
     }
 
     private static PrintableFormat Registered(string name, SchemaFormat format, ISchemaRegistry registry) =>
@@ -59,16 +82,32 @@ internal sealed record PrintableFormat(string Name, Func<ReadOnlyMemory<byte>, C
 
         var end = BinaryPrimitives.ReadInt64BigEndian(data.Span[^(2 * sizeof(long))..]);
         var start = BinaryPrimitives.ReadInt64BigEndian(data.Span[^sizeof(long)..]);
-        return start >= 0 && start <= end && end <= LastWindow && await format.Print(data[..^(2 * sizeof(long))], cancellation) is { } key
-            ? $"[{key}@{start}/{end}]"
-            : null;
+        if (start < 0 || start > end || end > LastWindow)
+        {
+            return null;
+        }
+
+        var key = await format.Print(data[..^(2 * sizeof(long))], cancellation);
+        return key is null ? null : $"[{key}@{start}/{end}]";
     });
 
     /// <summary>A key with a time window. Its bytes hold only the start of the window, not the end.</summary>
     private static PrintableFormat InWindow(string kind, PrintableFormat format) => new($"{kind}({format.Name})", async (data, cancellation) =>
-        data.Length > sizeof(long) && BinaryPrimitives.ReadInt64BigEndian(data.Span[^sizeof(long)..]) is >= 0 and <= LastWindow and var start
-            && await format.Print(data[..^sizeof(long)], cancellation) is { } key
-            ? $"[{key}@{start}/-]" : null);
+    {
+        if (data.Length <= sizeof(long))
+        {
+            return null;
+        }
+
+        var start = BinaryPrimitives.ReadInt64BigEndian(data.Span[^sizeof(long)..]);
+        if (start is < 0 or > LastWindow)
+        {
+            return null;
+        }
+
+        var key = await format.Print(data[..^sizeof(long)], cancellation);
+        return key is null ? null : $"[{key}@{start}/-]";
+    });
 
     private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
 
@@ -107,9 +146,15 @@ internal sealed record PrintableFormat(string Name, Func<ReadOnlyMemory<byte>, C
         var text = new StringBuilder();
         foreach (var value in data)
         {
-            _ = value is >= (byte)' ' and <= (byte)'~' and not (byte)'\\'
-                ? text.Append((char)value)
-                : text.Append(CultureInfo.InvariantCulture, $"\\x{value:X2}");
+            var isPrintableAscii = value is >= (byte)' ' and <= (byte)'~';
+            if (isPrintableAscii && value != (byte)'\\')
+            {
+                text.Append((char)value);
+            }
+            else
+            {
+                text.Append(CultureInfo.InvariantCulture, $"\\x{value:X2}");
+            }
         }
 
         return text.ToString();

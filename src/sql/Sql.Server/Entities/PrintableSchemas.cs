@@ -24,7 +24,8 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
         var key = (frame!.Id, frame.Guid, string.Join(',', frame.MessageIndexes));
         if (!_codecs.TryGetValue(key, out var codec))
         {
-            codec = _codecs[key] = await FindAsync(frame, cancellation);
+            codec = await FindAsync(frame, cancellation);
+            _codecs[key] = codec;
         }
 
         try
@@ -41,8 +42,11 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
     {
         try
         {
-            var registered =
-                await (frame.Id is { } id ? registry.GetAsync(id, cancellation: cancellation) : registry.GetAsync(frame.Guid!.Value, cancellation));
+            var registered = frame.Id switch
+            {
+                { } id => await registry.GetAsync(id, cancellation: cancellation),
+                null => await registry.GetAsync(frame.Guid!.Value, cancellation),
+            };
             return registered.Schema.Format == format ? SchemaCodec.Create(registered.Schema, frame.MessageIndexes) : null;
         }
         catch (Exception e) when (e is RegistryException or FormatException)
@@ -73,26 +77,28 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
             case null:
                 text.Append("null");
                 break;
-            case object?[] fields when type is StructType of:
+            case object?[] fields when type is StructType structType:
                 AppendList(text, '{', fields.Select((field, index) => (field, index)), '}', space, entry =>
                 {
-                    text.Append(Quoted(of.Fields[entry.index].Name)).Append(':').Append(space);
-                    Append(text, entry.field, of.Fields[entry.index].Type, space);
+                    text.Append(Quoted(structType.Fields[entry.index].Name)).Append(':').Append(space);
+                    Append(text, entry.field, structType.Fields[entry.index].Type, space);
                 });
                 break;
-            case IDictionary<object, object?> map when type is MapType of:
+            case IDictionary<object, object?> map when type is MapType mapType:
                 AppendList(text, '{', map, '}', space, entry =>
                 {
-                    text.Append(Quoted(Values.TextOf(entry.Key, of.Key))).Append(':').Append(space);
-                    Append(text, entry.Value, of.Value, space);
+                    text.Append(Quoted(Values.TextOf(entry.Key, mapType.Key))).Append(':').Append(space);
+                    Append(text, entry.Value, mapType.Value, space);
                 });
                 break;
-            case IList items when type is ArrayType of && value is not byte[]:
-                AppendList(text, '[', items.Cast<object?>(), ']', space, item => Append(text, item, of.Item, space));
+            case IList items when type is ArrayType arrayType && value is not byte[]:
+                AppendList(text, '[', items.Cast<object?>(), ']', space, item => Append(text, item, arrayType.Item, space));
                 break;
             default:
-                // JSON has no such numbers.
-                text.Append(Scalar(value, type) is var scalar && scalar is "NaN" or "Infinity" or "-Infinity" ? Quoted(scalar) : scalar);
+                var scalar = Scalar(value, type);
+                // JSON has only finite numbers.
+                var needsQuotes = scalar is "NaN" or "Infinity" or "-Infinity";
+                text.Append(needsQuotes ? Quoted(scalar) : scalar);
                 break;
         }
     }
@@ -103,7 +109,11 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
         var isFirst = true;
         foreach (var item in items)
         {
-            text.Append(isFirst ? "" : "," + space);
+            if (!isFirst)
+            {
+                text.Append(',').Append(space);
+            }
+
             isFirst = false;
             append(item);
         }
@@ -116,21 +126,20 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
     {
         for (var i = 0; i < type.Fields.Count; i++)
         {
-            var (name, of) = type.Fields[i];
+            var (name, fieldType) = type.Fields[i];
             switch (values.ElementAtOrDefault(i))
             {
-                case IDictionary<object, object?> map when of is MapType entries:
+                case IDictionary<object, object?> map when fieldType is MapType entries:
                     foreach (var entry in map)
                     {
-                        AppendMessage(
-                            text.Append(name).Append(" { "),
-                            [entry.Key, entry.Value],
-                            new StructType([("key", entries.Key), ("value", entries.Value)]));
+                        var entryType = new StructType([("key", entries.Key), ("value", entries.Value)]);
+                        text.Append(name).Append(" { ");
+                        AppendMessage(text, [entry.Key, entry.Value], entryType);
                         text.Append("} ");
                     }
 
                     break;
-                case IList items when of is ArrayType array:
+                case IList items when fieldType is ArrayType array:
                     foreach (var item in items)
                     {
                         AppendField(text, name, item, array.Item);
@@ -140,7 +149,7 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
                 case null or false or 0 or 0L or 0f or 0d or "" or byte[] { Length: 0 }:
                     break;
                 case var value:
-                    AppendField(text, name, value, of);
+                    AppendField(text, name, value, fieldType);
                     break;
             }
         }
@@ -149,9 +158,9 @@ internal sealed class PrintableSchemas(ISchemaRegistry registry, SchemaFormat fo
     private static void AppendField(StringBuilder text, string name, object? value, SqlType type)
     {
         text.Append(name);
-        if (value is object?[] fields && type is StructType of)
+        if (value is object?[] fields && type is StructType structType)
         {
-            AppendMessage(text.Append(" { "), fields, of);
+            AppendMessage(text.Append(" { "), fields, structType);
             text.Append("} ");
         }
         else

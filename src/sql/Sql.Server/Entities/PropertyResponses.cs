@@ -44,22 +44,41 @@ internal static class PropertyResponses
     public static Entity List(string text, SqlSettings settings, Session session)
     {
         var current = settings.With(session.Settings);
-        var properties = Known.Keys.Union(current.All.Keys, StringComparer.OrdinalIgnoreCase).Order(StringComparer.Ordinal)
-            .Select(name => (Name: name, Value: current[name] ?? Known.GetValueOrDefault(name).Default, Level: LevelOf(name)))
-            .ToList();
-        return new PropertyList(
-            text,
-            [.. properties.Select(property =>
-                new PropertyEntity(property.Name, "KSQL", Redactor.Shown(property.Name, property.Value), property.Level == Query, property.Level))],
-            [.. properties.Where(property => current[property.Name] != settings[property.Name]).Select(property => property.Name)],
-            [.. properties.Where(property => Known.TryGetValue(property.Name, out var known) && known.Default == property.Value)
-                .Select(property => property.Name)]);
+        var names = Known.Keys.Union(current.All.Keys, StringComparer.OrdinalIgnoreCase).Order(StringComparer.Ordinal);
+        var properties = new List<PropertyEntity>();
+        var overriddenNames = new List<string>();
+        var defaultNames = new List<string>();
+        foreach (var name in names)
+        {
+            var isKnown = Known.TryGetValue(name, out var known);
+            var value = current[name] ?? known.Default;
+            var level = LevelOf(name);
+            properties.Add(new PropertyEntity(name, "KSQL", Redactor.Shown(name, value), Editable: level == Query, level));
+            if (current[name] != settings[name])
+            {
+                overriddenNames.Add(name);
+            }
+
+            if (isKnown && known.Default == value)
+            {
+                defaultNames.Add(name);
+            }
+        }
+
+        return new PropertyList(text, properties, overriddenNames, defaultNames);
     }
 
     /// <summary>
     /// Whether a setting is at the level SERVER or QUERY. Unknown <c>ksql.</c> settings belong to the server; a session can change
     /// other unknown settings.
     /// </summary>
-    private static string LevelOf(string name) =>
-        Known.TryGetValue(name, out var known) ? known.Level : name.StartsWith("ksql.", StringComparison.OrdinalIgnoreCase) ? "SERVER" : Query;
+    private static string LevelOf(string name)
+    {
+        if (Known.TryGetValue(name, out var known))
+        {
+            return known.Level;
+        }
+
+        return name.StartsWith("ksql.", StringComparison.OrdinalIgnoreCase) ? "SERVER" : Query;
+    }
 }

@@ -23,7 +23,7 @@ internal sealed record RunningQuery(
 
 /// <summary>Why a query or connector whose state is RUNNING is not healthy. ksqlDB has no such member, and its clients know no other state.</summary>
 /// <param name="State">RETRYING, STALLED or UNKNOWN.</param>
-/// <param name="Reason">A sentence. It names no topic, because its reader may not see all.</param>
+/// <param name="Reason">A sentence. It names no topic, because the user may lack the right to see it.</param>
 internal sealed record WorkHealth(string State, string Reason)
 {
     public static WorkHealth Leaderless { get; } = new("RETRYING", "A partition that the query reads or writes has no leader.");
