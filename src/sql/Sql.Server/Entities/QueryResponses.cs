@@ -16,18 +16,19 @@ internal sealed class QueryResponses(IQueryView queries)
     private const string Persistent = "PERSISTENT";
 
     /// <param name="status">Null for a query that runs nowhere.</param>
-    public static RunningQuery Running(Plan query, QueryStatus? status, bool isPersistent) => new(
-        TextOf(query),
-        isPersistent ? [query.Sink.Name] : [],
-        isPersistent ? [query.Sink.Topic] : [],
-        query.Id,
-        (status?.ByNode ?? new Dictionary<string, string>()).Values.CountBy(value => value).ToDictionary(),
-        isPersistent ? Persistent : "PUSH",
-        StateOf(status?.ByNode) ?? IsRunning)
+    public static RunningQuery Running(Plan query, QueryStatus? status, bool isPersistent)
     {
-        DroppedRecords = DroppedOf(status),
-        Health = status?.Health,
-    };
+        string[] sinks = isPersistent ? [query.Sink.Name] : [];
+        string[] sinkTopics = isPersistent ? [query.Sink.Topic] : [];
+        var nodeCountsByState = status?.ByNode.Values.CountBy(state => state).ToDictionary() ?? [];
+        var queryType = isPersistent ? Persistent : "PUSH";
+        var overallState = StateOf(status?.ByNode) ?? IsRunning;
+        return new RunningQuery(TextOf(query), sinks, sinkTopics, query.Id, nodeCountsByState, queryType, overallState)
+        {
+            DroppedRecords = DroppedOf(status),
+            Health = status?.Health,
+        };
+    }
 
     public Entity List(string text, Catalog catalog) =>
         new QueryList(text, [.. All(catalog).Select(entry => Running(entry.Query, queries.StatusOf(entry.Query.Id), entry.IsPersistent))]);
@@ -44,9 +45,12 @@ internal sealed class QueryResponses(IQueryView queries)
     {
         // Ignore case: the ids of push queries have lower-case letters, but unquoted names are converted to upper case.
         var (query, isPersistent) = All(catalog).FirstOrDefault(entry => entry.Query.Id.Equals(id, StringComparison.OrdinalIgnoreCase));
-        var (descriptions, warnings) = query is null
-            ? throw new SqlException($"No query has the id {id}. SHOW QUERIES lists the ids.")
-            : await AddTasksAsync([Describe(query, isPersistent, settings)], cancellation);
+        if (query is null)
+        {
+            throw new SqlException($"No query has the id {id}. SHOW QUERIES lists the ids.");
+        }
+
+        var (descriptions, warnings) = await AddTasksAsync([Describe(query, isPersistent, settings)], cancellation);
         return new QueryDescriptionEntity(text, descriptions[0]) { Warnings = warnings };
     }
 
@@ -56,21 +60,23 @@ internal sealed class QueryResponses(IQueryView queries)
     public static Entity Explain(string text, Statement statement, Catalog catalog, SqlSettings settings, ISchemaRegistry? schemas)
     {
         var creation = new QueryCreation(catalog, settings, new HostForPlans(schemas));
-        return new QueryDescriptionEntity(text, statement switch
+        var description = statement switch
         {
             Select { Expression: { } expression } select => DescribeEnding(select, expression, catalog, settings),
             Select select => DescribePush(select, PushPlan.Of(select, catalog, settings.Functions)),
-            CreateAs create => DescribePersistent($"{(create.IsTable ? "CTAS" : "CSAS")}_{create.Name}", create, creation.Prepare(create)),
+            CreateAs { IsTable: true } create => DescribePersistent($"CTAS_{create.Name}", create, creation.Prepare(create)),
+            CreateAs create => DescribePersistent($"CSAS_{create.Name}", create, creation.Prepare(create)),
             CreateView create => DescribePersistent("", create, new ViewCreation(catalog, settings, new HostForPlans(schemas)).Prepare(create)),
             InsertInto insert => DescribePersistent($"INSERTQUERY_{insert.Name}", insert, creation.Prepare(insert)),
             _ => throw new SqlException("EXPLAIN takes the id of a query, or a statement that has a SELECT."),
-        });
+        };
+        return new QueryDescriptionEntity(text, description);
     }
 
     private static QueryDescription DescribeEnding(Select select, QueryExpression expression, Catalog catalog, SqlSettings settings)
     {
         var sources = new List<Source>();
-        Source Find(string name)
+        Source FindAndRecordSource(string name)
         {
             var source = catalog.Find(name);
             sources.Add(source);
@@ -78,7 +84,7 @@ internal sealed class QueryResponses(IQueryView queries)
         }
 
         var planner = new QueryPlanner(
-            reference => Find(reference.Name),
+            reference => FindAndRecordSource(reference.Name),
             source => catalog.Queries.Any(query => query.Sink.Name == source.Name),
             settings.Functions,
             Run.Create(new NoTopics(), settings.Functions));
@@ -87,11 +93,13 @@ internal sealed class QueryResponses(IQueryView queries)
             "",
             IsTable: false,
             "",
-            [.. columns.Where(column => column.IsKey).Select(ColumnOf)],
-            [.. columns.Where(column => !column.IsKey).Select(ColumnOf)]);
-        return DescribePlan("", select, "PULL", [.. sources.Distinct()], results, "", StepsText.Of(select.Query, [.. sources.Distinct()], results));
+            [.. columns.Where(column => column.IsKey).Select(ToColumn)],
+            [.. columns.Where(column => !column.IsKey).Select(ToColumn)]);
+        var distinctSources = sources.Distinct().ToList();
+        var steps = StepsText.Of(select.Query, distinctSources, results);
+        return DescribePlan(id: "", select, "PULL", distinctSources, results, topology: "", steps);
 
-        static Column ColumnOf(PullQueryColumn column) => new(column.Name, column.Type);
+        static Column ToColumn(PullQueryColumn column) => new(column.Name, column.Type);
     }
 
     private static QueryDescription DescribePush(Select select, PushPlan push)
@@ -107,8 +115,9 @@ internal sealed class QueryResponses(IQueryView queries)
 
     private static QueryDescription DescribePersistent(string id, Statement statement, AddQuery add)
     {
-        if (add.PlannedView is var (view, topology))
+        if (add.PlannedView is { } plannedView)
         {
+            var (view, topology) = plannedView;
             return DescribePlan(id, statement, Persistent, view.Sources, add.Sink, topology.Describe(), LinesOf(view.Steps));
         }
 
@@ -135,13 +144,13 @@ internal sealed class QueryResponses(IQueryView queries)
             kind == Persistent ? [results.Name] : [],
             topology,
             steps,
-            new Dictionary<string, string>(),
-            new Dictionary<string, string>(),
+            OverriddenProperties: new Dictionary<string, string>(),
+            KsqlHostQueryStatus: new Dictionary<string, string>(),
             kind,
-            [],
-            [],
-            "",
-            null);
+            QueryErrors: [],
+            TasksMetadata: [],
+            ConsumerGroupId: "",
+            State: null);
 
     /// <summary>A user's view of a plan lacks the statement, and the sources that the user may not see.</summary>
     private static bool HasHiddenSources(Plan query) =>
@@ -151,8 +160,15 @@ internal sealed class QueryResponses(IQueryView queries)
 
     private static DropReport? DroppedOf(QueryStatus? status) => status?.Dropped is { Total: > 0 } dropped ? dropped : null;
 
-    private static string? StateOf(IReadOnlyDictionary<string, string>? byNode) =>
-        byNode is not { Count: > 0 } ? null : byNode.Values.Contains(Error) ? Error : IsRunning;
+    private static string? StateOf(IReadOnlyDictionary<string, string>? byNode)
+    {
+        if (byNode is null || byNode.Count == 0)
+        {
+            return null;
+        }
+
+        return byNode.Values.Contains(Error) ? Error : IsRunning;
+    }
 
     /// <summary>If the cluster does not respond, the descriptions lack only their tasks, and a warning is added.</summary>
     private async Task<(IReadOnlyList<QueryDescription> Descriptions, IReadOnlyList<Warning> Warnings)> AddTasksAsync(
@@ -172,21 +188,33 @@ internal sealed class QueryResponses(IQueryView queries)
     private QueryDescription Describe(Plan query, bool isPersistent, SqlSettings settings)
     {
         var status = queries.StatusOf(query.Id);
+        var topology = "";
+        var steps = "";
+        if (!HasHiddenSources(query))
+        {
+            topology = query.Topology.Describe();
+            steps = StepsOf(query);
+        }
+
+        string[] sinks = isPersistent ? [query.Sink.Name] : [];
+        var queryType = isPersistent ? Persistent : "PUSH";
+        var overriddenSettings = query.Settings.All
+            .Where(setting => settings[setting.Key] != setting.Value && !Redactor.IsSecret(setting.Key, setting.Value))
+            .ToDictionary();
         return new QueryDescription(
             query.Id,
             TextOf(query),
             query.Sink.Window?.Kind,
             FieldInfo.Of(query.Sink),
             [.. query.Sources.Select(source => source.Name)],
-            isPersistent ? [query.Sink.Name] : [],
-            HasHiddenSources(query) ? "" : query.Topology.Describe(),
-            HasHiddenSources(query) ? "" : StepsOf(query),
-            query.Settings.All.Where(setting => settings[setting.Key] != setting.Value && !Redactor.IsSecret(setting.Key, setting.Value))
-                .ToDictionary(),
+            sinks,
+            topology,
+            steps,
+            overriddenSettings,
             status?.ByNode ?? new Dictionary<string, string>(),
-            isPersistent ? Persistent : "PUSH",
+            queryType,
             status?.Errors ?? [],
-            [],
+            TasksMetadata: [],
             status?.Group ?? "",
             StateOf(status?.ByNode))
         {

@@ -26,12 +26,14 @@ internal sealed class RecordPrinter
     {
         if (_shownKeys != _keys.Names)
         {
-            yield return $"Key format: {_shownKeys = _keys.Names}";
+            _shownKeys = _keys.Names;
+            yield return $"Key format: {_shownKeys}";
         }
 
         if (_shownValues != _values.Names)
         {
-            yield return $"Value format: {_shownValues = _values.Names}";
+            _shownValues = _values.Names;
+            yield return $"Value format: {_shownValues}";
         }
     }
 
@@ -48,15 +50,23 @@ internal sealed class RecordPrinter
         var lines = new List<string>(records.Count);
         foreach (var record in records)
         {
-            var time = record.Timestamp.ToUnixTimeMilliseconds() < 0
-                ? "N/A"
-                : record.Timestamp.UtcDateTime.ToString("yyyy'/'MM'/'dd HH':'mm':'ss'.'fff 'Z'", CultureInfo.InvariantCulture);
-            lines.Add(
-                $"rowtime: {time}, key: {await _keys.PrintAsync(record.Key, cancellation)}, value: "
-                    + $"{await _values.PrintAsync(record.Value, cancellation)}, partition: {record.Partition}");
+            var time = FormatTimestamp(record.Timestamp);
+            var key = await _keys.PrintAsync(record.Key, cancellation);
+            var value = await _values.PrintAsync(record.Value, cancellation);
+            lines.Add($"rowtime: {time}, key: {key}, value: {value}, partition: {record.Partition}");
         }
 
         return lines;
+    }
+
+    private static string FormatTimestamp(DateTimeOffset timestamp)
+    {
+        if (timestamp.ToUnixTimeMilliseconds() < 0)
+        {
+            return "N/A";
+        }
+
+        return timestamp.UtcDateTime.ToString("yyyy'/'MM'/'dd HH':'mm':'ss'.'fff 'Z'", CultureInfo.InvariantCulture);
     }
 
     private sealed class Guess(IEnumerable<PrintableFormat> formats)
@@ -65,9 +75,23 @@ internal sealed class RecordPrinter
         private bool _hasData;
 
         /// <summary>The names of the possible formats. The last format is omitted, because it matches any bytes.</summary>
-        public string Names => !_hasData ? "unknown (no data yet)"
-            : _left.Count > 1 ? string.Join(" or ", _left.SkipLast(1).Select(format => format.Name))
-            : "unknown (neither UTF-8 text nor another format that PRINT reads)";
+        public string Names
+        {
+            get
+            {
+                if (!_hasData)
+                {
+                    return "unknown (no data yet)";
+                }
+
+                if (_left.Count <= 1)
+                {
+                    return "unknown (neither UTF-8 text nor another format that PRINT reads)";
+                }
+
+                return string.Join(" or ", _left.SkipLast(1).Select(format => format.Name));
+            }
+        }
 
         public async ValueTask LearnAsync(byte[]? data, CancellationToken cancellation)
         {
@@ -86,7 +110,14 @@ internal sealed class RecordPrinter
             }
         }
 
-        public async ValueTask<string> PrintAsync(byte[]? data, CancellationToken cancellation) =>
-            data is null ? "<null>" : await _left[0].Print(data, cancellation) ?? "<Failed to deserialize>";
+        public async ValueTask<string> PrintAsync(byte[]? data, CancellationToken cancellation)
+        {
+            if (data is null)
+            {
+                return "<null>";
+            }
+
+            return await _left[0].Print(data, cancellation) ?? "<Failed to deserialize>";
+        }
     }
 }

@@ -8,17 +8,36 @@ internal static class RedactedText
 {
     public static string Of(Statement statement) => statement switch
     {
-        CreateConnector create =>
-            $"CREATE {(create.IsSource ? "SOURCE" : "SINK")} CONNECTOR {(create.IfNotExists ? "IF NOT EXISTS " : "")}`{create.Name}` WITH "
-                + $"({string.Join(", ", create.Properties.Select(Shown))});",
-        InsertValues insert =>
-            $"INSERT INTO `{insert.Name}` "
-                + $"{(insert.Columns.Count == 0 ? "" : $"({string.Join(", ", insert.Columns.Select(column => $"`{column}`"))}) ")}VALUES "
-                + $"({string.Join(", ", insert.Values.Select(_ => "'[value]'"))});",
+        CreateConnector create => RedactCreateConnector(create),
+        InsertValues insert => RedactInsert(insert),
         AlterSystem alter when Redactor.IsSecret(alter.Name, alter.Value) => $"ALTER SYSTEM '{alter.Name}'='{Redactor.Hidden}';",
         _ => statement.Text + ";",
     };
 
-    private static string Shown(KeyValuePair<string, object?> property) =>
-        $"'{property.Key}'='{(property.Key.Equals("connector.class", StringComparison.OrdinalIgnoreCase) ? property.Value : "[string]")}'";
+    private static string RedactCreateConnector(CreateConnector create)
+    {
+        var kind = create.IsSource ? "SOURCE" : "SINK";
+        var ifNotExists = create.IfNotExists ? "IF NOT EXISTS " : "";
+        var properties = string.Join(", ", create.Properties.Select(RedactProperty));
+        return $"CREATE {kind} CONNECTOR {ifNotExists}`{create.Name}` WITH ({properties});";
+    }
+
+    private static string RedactInsert(InsertValues insert)
+    {
+        var values = string.Join(", ", insert.Values.Select(_ => "'[value]'"));
+        if (insert.Columns.Count == 0)
+        {
+            return $"INSERT INTO `{insert.Name}` VALUES ({values});";
+        }
+
+        var columns = string.Join(", ", insert.Columns.Select(column => $"`{column}`"));
+        return $"INSERT INTO `{insert.Name}` ({columns}) VALUES ({values});";
+    }
+
+    private static string RedactProperty(KeyValuePair<string, object?> property)
+    {
+        var isClassName = property.Key.Equals("connector.class", StringComparison.OrdinalIgnoreCase);
+        var value = isClassName ? property.Value : "[string]";
+        return $"'{property.Key}'='{value}'";
+    }
 }

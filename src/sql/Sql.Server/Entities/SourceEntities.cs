@@ -96,7 +96,7 @@ internal sealed record SchemaInfo(
     /// <param name="capacity">The levels of JSON that are left.</param>
     public static SchemaInfo Of(SqlType type, int capacity = Nesting.MaxDepth) => type switch
     {
-        _ when capacity <= (type is StructType ? Nesting.OfStruct : 1) && Nesting.Of(type) > capacity => new SchemaInfo("STRUCT", []),
+        _ when IsNestedTooDeeply(type, capacity) => new SchemaInfo("STRUCT", []),
         ArrayType array => new SchemaInfo("ARRAY", MemberSchema: Of(array.Item, capacity - 1)),
         MapType map => new SchemaInfo("MAP", MemberSchema: Of(map.Value, capacity - 1)),
         StructType fields =>
@@ -105,4 +105,10 @@ internal sealed record SchemaInfo(
             new SchemaInfo("DECIMAL", Parameters: new Dictionary<string, int> { ["precision"] = digits.Precision, ["scale"] = digits.Scale }),
         _ => new SchemaInfo(type.ToString()),
     };
+
+    private static bool IsNestedTooDeeply(SqlType type, int capacity)
+    {
+        var ownLevels = type is StructType ? Nesting.OfStruct : 1;
+        return capacity <= ownLevels && Nesting.Of(type) > capacity;
+    }
 }

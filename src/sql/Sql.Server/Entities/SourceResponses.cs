@@ -24,22 +24,23 @@ internal sealed class SourceResponses(IQueryView queries, ITopicView topics)
     public async Task<Entity> DescribeAsync(string text, DescribeSource describe, Catalog catalog, CancellationToken cancellation)
     {
         var source = catalog.Sources.GetValueOrDefault(describe.Name)
-            ?? throw new SqlException(
-                $"There is no stream or table '{describe.Name}'.{(Similar(describe.Name, catalog) is { } names ? $"\nDid you mean {names}?" : "")}");
+            ?? throw CreateUnknownSourceError(describe.Name, catalog);
         var (descriptions, warnings) = await DescribeAsync([source], describe.IsExtended, catalog, cancellation);
         return new SourceDescriptionEntity(text, descriptions[0]) { Warnings = warnings };
     }
 
     /// <summary>Builds a description without asking the cluster.</summary>
     public static SourceDescription Describe(
-        Source source, IReadOnlyList<RunningQuery> readers, IReadOnlyList<RunningQuery> writers, TopicView? topic) =>
-        new(
+        Source source, IReadOnlyList<RunningQuery> readers, IReadOnlyList<RunningQuery> writers, TopicView? topic)
+    {
+        var statement = source.Text.Length == 0 ? "" : source.Text + ";";
+        return new SourceDescription(
             source.Name,
             source.Window?.Kind,
             readers,
             writers,
             FieldInfo.Of(source),
-            source.IsTable ? "TABLE" : "STREAM",
+            GetTypeName(source),
             source.TimeColumn ?? "",
             Statistics: "",
             ErrorStats: "",
@@ -47,58 +48,73 @@ internal sealed class SourceResponses(IQueryView queries, ITopicView topics)
             source.KeyFormat,
             source.ValueFormat,
             source.Topic,
-            topic?.Replicas.Count ?? 0,
-            topic?.Replicas.FirstOrDefault() ?? 0,
-            source.Text.Length == 0 ? "" : source.Text + ";",
-            [],
-            [],
-            [],
-            []);
+            Partitions: topic?.Replicas.Count ?? 0,
+            Replication: topic?.Replicas.FirstOrDefault() ?? 0,
+            statement,
+            QueryOffsetSummaries: [],
+            SourceConstraints: [],
+            ClusterStatistics: [],
+            ClusterErrorStats: []);
+    }
+
+    private static string GetTypeName(Source source) => source.IsTable ? "TABLE" : "STREAM";
 
     private static IEnumerable<Source> Of(Catalog catalog, bool isTable) =>
         catalog.Sources.Values.Where(source => source.IsTable == isTable).OrderBy(source => source.Name, StringComparer.Ordinal);
 
     /// <summary>The sums of all nodes as one line, with the time of the last record; empty if nothing was counted.</summary>
-    private static string SumsOf(IEnumerable<HostStatistic> counts, string last) => !counts.Any() ? "" : string.Join(
-        ' ',
-        counts.GroupBy(count => count.Name, count => count.Value)
-            .Select(values => string.Create(CultureInfo.InvariantCulture, $"{values.Key}: {values.Sum():0.##}"))
-            .Append(string.Create(
-                CultureInfo.InvariantCulture,
-                $"{last}: {DateTimeOffset.FromUnixTimeMilliseconds(counts.Max(count => count.Timestamp)):yyyy-MM-dd'T'HH:mm:ss.fff'Z'}")));
+    private static string SumsOf(IEnumerable<HostStatistic> counts, string timeLabel)
+    {
+        if (!counts.Any())
+        {
+            return "";
+        }
 
-    private static string? Similar(string name, Catalog catalog) =>
-        string.Join(
-                " or ",
-                catalog.Sources.Values.Where(source => source.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
-                    .Select(source => $"\"{source.Name}\" ({(source.IsTable ? "TABLE" : "STREAM")})")) is { Length: > 0 } names
-            ? names
-            : null;
+        var totals = counts.GroupBy(count => count.Name, count => count.Value)
+            .Select(values => string.Create(CultureInfo.InvariantCulture, $"{values.Key}: {values.Sum():0.##}"));
+        var lastTime = DateTimeOffset.FromUnixTimeMilliseconds(counts.Max(count => count.Timestamp));
+        var time = string.Create(CultureInfo.InvariantCulture, $"{timeLabel}: {lastTime:yyyy-MM-dd'T'HH:mm:ss.fff'Z'}");
+        return string.Join(' ', totals.Append(time));
+    }
+
+    private static SqlException CreateUnknownSourceError(string name, Catalog catalog)
+    {
+        var similarNames = catalog.Sources.Values
+            .Where(source => source.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
+            .Select(source => $"\"{source.Name}\" ({GetTypeName(source)})")
+            .ToList();
+        var hint = similarNames.Count == 0 ? "" : $"\nDid you mean {string.Join(" or ", similarNames)}?";
+        return new SqlException($"There is no stream or table '{name}'.{hint}");
+    }
 
     /// <summary>If the cluster does not respond, the descriptions lack only the topic details, counts and offsets, and a warning is added.</summary>
     private async Task<(IReadOnlyList<SourceDescription> Descriptions, IReadOnlyList<Warning> Warnings)> DescribeAsync(
         IReadOnlyList<Source> sources, bool isExtended, Catalog catalog, CancellationToken cancellation)
     {
         var warnings = new List<Warning>();
-        IReadOnlyDictionary<string, TopicView> known = new Dictionary<string, TopicView>();
+        IReadOnlyDictionary<string, TopicView> topicsByName = new Dictionary<string, TopicView>();
         var offsets = new Dictionary<string, GroupOffsets>();
         ILookup<string, HostStatistic>? counts = null;
         try
         {
-            known = await topics.FindAsync([.. sources.Select(source => source.Topic).Distinct()], cancellation);
-            if (!isExtended && catalog.Queries.Count > 0)
+            topicsByName = await topics.FindAsync([.. sources.Select(source => source.Topic).Distinct()], cancellation);
+            if (isExtended)
             {
-                // A description has the states of queries. Counting refreshes them too.
-                await queries.RefreshAsync(cancellation);
-            }
-
-            counts = isExtended ? await queries.CountRecordsAsync(cancellation) : null;
-            foreach (var query in isExtended ? catalog.Queries.Where(query => sources.Any(source => source.Name == query.Sink.Name)) : [])
-            {
-                if (queries.StatusOf(query.Id) is { Health: null } status)
+                counts = await queries.CountRecordsAsync(cancellation);
+                var writers = catalog.Queries.Where(query => sources.Any(source => source.Name == query.Sink.Name));
+                foreach (var query in writers)
                 {
-                    offsets[query.Id] = new GroupOffsets(status.Group, await topics.OffsetsOfAsync(status.Group, cancellation));
+                    if (queries.StatusOf(query.Id) is { Health: null } status)
+                    {
+                        var topicOffsets = await topics.OffsetsOfAsync(status.Group, cancellation);
+                        offsets[query.Id] = new GroupOffsets(status.Group, topicOffsets);
+                    }
                 }
+            }
+            else if (catalog.Queries.Count > 0)
+            {
+                // A description includes the states of queries. In the other branch, counting refreshes them.
+                await queries.RefreshAsync(cancellation);
             }
         }
         catch (ClientException e)
@@ -106,23 +122,31 @@ internal sealed class SourceResponses(IQueryView queries, ITopicView topics)
             warnings.Add(new Warning($"Error from Kafka: {e.Message}"));
         }
 
-        return ([.. sources.Select(source =>
+        return ([.. sources.Select(DescribeWithClusterState)], warnings);
+
+        SourceDescription DescribeWithClusterState(Source source)
         {
             var writers = catalog.Queries.Where(query => query.Sink.Name == source.Name).ToList();
             var readers = catalog.Queries.Where(query => query.Sources.Any(input => input.Name == source.Name)).ToList();
-            var byKind = (counts?[source.Topic] ?? []).ToLookup(count => count.Name.StartsWith(HostStatistic.Failed, StringComparison.Ordinal));
-            return Describe(source, [.. readers.Select(Running)], [.. writers.Select(Running)], known.GetValueOrDefault(source.Topic)) with
+            var topicCounts = counts?[source.Topic] ?? [];
+            var errorCounts = topicCounts.Where(IsErrorCount).ToList();
+            var recordCounts = topicCounts.Where(count => !IsErrorCount(count)).ToList();
+            var topic = topicsByName.GetValueOrDefault(source.Topic);
+            return Describe(source, [.. readers.Select(Running)], [.. writers.Select(Running)], topic) with
             {
                 Extended = isExtended,
-                Statistics = SumsOf(byKind[false], "last-message"),
-                ErrorStats = SumsOf(byKind[true], "last-failed"),
-                ClusterStatistics = [.. byKind[false]],
-                ClusterErrorStats = [.. byKind[true]],
+                Statistics = SumsOf(recordCounts, "last-message"),
+                ErrorStats = SumsOf(errorCounts, "last-failed"),
+                ClusterStatistics = recordCounts,
+                ClusterErrorStats = errorCounts,
                 QueryOffsetSummaries = [.. writers.Where(query => offsets.ContainsKey(query.Id)).Select(query => offsets[query.Id])],
                 SourceConstraints = [.. readers.Where(query => query.CreatesSink).Select(query => query.Sink.Name).Distinct()],
             };
-        })], warnings);
+        }
     }
+
+    private static bool IsErrorCount(HostStatistic count) =>
+        count.Name.StartsWith(HostStatistic.Failed, StringComparison.Ordinal);
 
     private RunningQuery Running(Plan query) => QueryResponses.Running(query, queries.StatusOf(query.Id), isPersistent: true);
 }

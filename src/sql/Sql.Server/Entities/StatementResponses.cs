@@ -28,7 +28,7 @@ internal sealed class StatementResponses(
     /// <param name="settings">The server's settings, including those of ALTER SYSTEM.</param>
     /// <param name="session">SET, UNSET, DEFINE and UNDEFINE change it.</param>
     /// <returns>Null for statements that have no response.</returns>
-    /// <exception cref="SqlException">The statement makes no sense.</exception>
+    /// <exception cref="SqlException">The statement is invalid.</exception>
     /// <exception cref="RejectedException">The connectors' worker refuses it or does not respond, or an ASSERT does not hold.</exception>
     /// <exception cref="Client.ClientException">The cluster does not respond.</exception>
     public async Task<Entity?> RespondAsync(
@@ -47,18 +47,24 @@ internal sealed class StatementResponses(
                 session.Variables[define.Name] = value;
                 return null;
             case DefineVariable undefine:
-                return session.Variables.Remove(undefine.Name)
-                    ? null
-                    : new WarningEntity(text, $"There is no variable '{undefine.Name}', so UNDEFINE did nothing.");
+                if (!session.Variables.Remove(undefine.Name))
+                {
+                    return new WarningEntity(text, $"There is no variable '{undefine.Name}', so UNDEFINE did nothing.");
+                }
+
+                return null;
             case ShowSources { IsDescribed: false, IsExtended: false } show:
                 return SourceResponses.List(text, show.IsTable, catalog);
             case ShowSources show:
                 return await _sources.DescribeAllAsync(text, show, catalog, cancellation);
             case DescribeSource describe:
                 return await _sources.DescribeAsync(text, describe, catalog, cancellation);
-            case ShowQueries show:
+            case ShowQueries { IsExtended: true }:
                 await queries.RefreshAsync(cancellation);
-                return show.IsExtended ? await _queries.DescribeAllAsync(text, catalog, settings, cancellation) : _queries.List(text, catalog);
+                return await _queries.DescribeAllAsync(text, catalog, settings, cancellation);
+            case ShowQueries:
+                await queries.RefreshAsync(cancellation);
+                return _queries.List(text, catalog);
             case Explain { QueryId: { } id }:
                 await queries.RefreshAsync(cancellation);
                 return await _queries.ExplainAsync(text, id, catalog, settings, cancellation);

@@ -12,48 +12,55 @@ internal static class StepsText
     {
         var text = new StringBuilder();
         var depth = 0;
-        void Step(string name, string? schema = null) => text.Append('\t', 2 * depth++)
-            .Append(" > [ ")
-            .Append(name)
-            .Append(" ]")
-            .Append(schema is null ? "" : $" | Schema: {schema}")
-            .Append('\n');
+
+        void AppendStep(string name, string? schema = null)
+        {
+            text.Append('\t', 2 * depth).Append(" > [ ").Append(name).Append(" ]");
+            if (schema is not null)
+            {
+                text.Append(" | Schema: ").Append(schema);
+            }
+
+            text.Append('\n');
+            depth++;
+        }
 
         if (sink.Name.Length > 0)
         {
-            Step("SINK", sink.Schema);
+            AppendStep("SINK", sink.Schema);
         }
 
-        Step("PROJECT", sink.Schema);
+        AppendStep("PROJECT", sink.Schema);
         if (query.Having is not null)
         {
-            Step("FILTER");
+            AppendStep("FILTER");
         }
 
         if (query.GroupBy.Count > 0)
         {
-            Step("AGGREGATE");
-            Step("GROUP_BY");
+            AppendStep("AGGREGATE");
+            AppendStep("GROUP_BY");
         }
 
         if (query.PartitionBy.Count > 0)
         {
-            Step("REKEY");
+            AppendStep("REKEY");
         }
 
         if (query.Where is not null)
         {
-            Step("FILTER");
+            AppendStep("FILTER");
         }
 
         for (var i = sources.Count - 1; i > 0; i--)
         {
-            Step("JOIN");
-            Step("SOURCE", sources[i].Schema);
+            AppendStep("JOIN");
+            AppendStep("SOURCE", sources[i].Schema);
+            // The two inputs of a join are siblings.
             depth--;
         }
 
-        Step("SOURCE", sources[0].Schema);
+        AppendStep("SOURCE", sources[0].Schema);
         return text.ToString();
     }
 }

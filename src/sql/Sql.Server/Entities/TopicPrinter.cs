@@ -16,22 +16,20 @@ internal sealed class TopicPrinter(MilenaClient client, ISchemaRegistry? registr
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public async Task<IAsyncEnumerable<string>> PrintAsync(PrintTopic print, Func<string, bool> maySee, CancellationToken cancellation = default)
     {
-        IReadOnlyDictionary<int, FoundOffset> begins;
+        IReadOnlyDictionary<int, FoundOffset> foundOffsets;
         try
         {
-            begins = await client.Admin.ListOffsetsAsync(
-                print.Topic, print.FromBeginning ? OffsetSpec.Earliest : OffsetSpec.Latest, cancellation: cancellation);
+            var start = print.FromBeginning ? OffsetSpec.Earliest : OffsetSpec.Latest;
+            foundOffsets = await client.Admin.ListOffsetsAsync(print.Topic, start, cancellation: cancellation);
         }
         catch (ClientException e) when (e.Code is ErrorCode.UnknownTopicOrPartition or ErrorCode.InvalidTopicException)
         {
             throw await UnknownAsync(print.Topic, maySee, cancellation);
         }
 
-        return LinesAsync(
-            print,
-            BatchesAsync(begins.ToDictionary(begin => new TopicPartition(print.Topic, begin.Key), begin => begin.Value.Offset ?? 0), cancellation),
-            registry,
-            cancellation);
+        var startOffsets = foundOffsets.ToDictionary(
+            found => new TopicPartition(print.Topic, found.Key), found => found.Value.Offset ?? 0);
+        return LinesAsync(print, BatchesAsync(startOffsets, cancellation), registry, cancellation);
     }
 
     /// <param name="batches">Records as they come.</param>
@@ -39,14 +37,14 @@ internal sealed class TopicPrinter(MilenaClient client, ISchemaRegistry? registr
         PrintTopic print, IAsyncEnumerable<IReadOnlyList<PrintedRecord>> batches, ISchemaRegistry? registry,
         [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var left = print.Limit ?? int.MaxValue;
-        if (left <= 0)
+        var remaining = print.Limit ?? int.MaxValue;
+        if (remaining <= 0)
         {
             yield break;
         }
 
         var printer = new RecordPrinter(registry);
-        var read = 0L;
+        var recordIndex = 0L;
         await foreach (var batch in batches.WithCancellation(cancellation))
         {
             var lines = await printer.PrintAsync(batch, cancellation);
@@ -57,13 +55,16 @@ internal sealed class TopicPrinter(MilenaClient client, ISchemaRegistry? registr
 
             foreach (var line in lines)
             {
-                if (read++ % print.Interval != 0)
+                var isSampled = recordIndex % print.Interval == 0;
+                recordIndex++;
+                if (!isSampled)
                 {
                     continue;
                 }
 
                 yield return line;
-                if (--left == 0)
+                remaining--;
+                if (remaining == 0)
                 {
                     yield break;
                 }
@@ -72,14 +73,15 @@ internal sealed class TopicPrinter(MilenaClient client, ISchemaRegistry? registr
     }
 
     private async IAsyncEnumerable<IReadOnlyList<PrintedRecord>> BatchesAsync(
-        IReadOnlyDictionary<TopicPartition, long> begins, [EnumeratorCancellation] CancellationToken cancellation)
+        IReadOnlyDictionary<TopicPartition, long> startOffsets, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var consumer = client.CreateConsumer<byte[], byte[]>();
-        consumer.Assign(begins);
+        consumer.Assign(startOffsets);
         while (true)
         {
-            yield return [.. (await consumer.NextBatchAsync(cancellation))
-                .Select(record => new PrintedRecord(record.Partition, record.Timestamp, record.Key, record.Value))];
+            var batch = await consumer.NextBatchAsync(cancellation);
+            yield return
+                [.. batch.Select(record => new PrintedRecord(record.Partition, record.Timestamp, record.Key, record.Value))];
         }
     }
 
@@ -89,8 +91,9 @@ internal sealed class TopicPrinter(MilenaClient client, ISchemaRegistry? registr
             .Where(other => other.Name.Equals(name, StringComparison.OrdinalIgnoreCase) && maySee(other.Name))
             .Select(other => $"\n\tprint {other.Name};")
             .ToList();
+        var hint = similar.Count == 0 ? "" : "\nDid you mean:" + string.Concat(similar);
         return new SqlException(
             $"There is no topic '{name}' that this user may see. Upper and lower case differ in the names of "
-                + $"topics.{(similar.Count == 0 ? "" : "\nDid you mean:" + string.Concat(similar))}");
+                + $"topics.{hint}");
     }
 }

@@ -17,18 +17,22 @@ internal static class TopicResponses
     public static async Task<Entity> ListAsync(string text, ShowTopics show, ITopicView topics, SqlSettings settings, CancellationToken cancellation)
     {
         var hidden = show.IsAll ? null : HiddenBy(settings);
-        var shown = (await topics.ListAsync(cancellation)).Where(topic => hidden?.IsMatch(topic.Name) != true).ToList();
+        var allTopics = await topics.ListAsync(cancellation);
+        var visibleTopics = allTopics.Where(topic => hidden is null || !hidden.IsMatch(topic.Name)).ToList();
         if (!show.IsExtended)
         {
-            return new TopicList(text, [.. shown.Select(topic => new TopicEntity(topic.Name, topic.Replicas))]);
+            return new TopicList(text, [.. visibleTopics.Select(topic => new TopicEntity(topic.Name, topic.Replicas))]);
         }
 
         var readers = await topics.CountReadersAsync(cancellation);
-        return new TopicListExtended(
-            text,
-            [.. shown.Select(topic =>
-                new TopicEntityExtended(
-                    topic.Name, topic.Replicas, readers.GetValueOrDefault(topic.Name).Consumers, readers.GetValueOrDefault(topic.Name).Groups))]);
+        var entities = new List<TopicEntityExtended>();
+        foreach (var topic in visibleTopics)
+        {
+            var (consumers, groups) = readers.GetValueOrDefault(topic.Name);
+            entities.Add(new TopicEntityExtended(topic.Name, topic.Replicas, consumers, groups));
+        }
+
+        return new TopicListExtended(text, entities);
     }
 
     /// <summary>Matches the topics that lists leave out.</summary>
@@ -38,12 +42,10 @@ internal static class TopicResponses
         var patterns = settings["ksql.hidden.topics"] ?? UsuallyHidden;
         try
         {
-            return new Regex(
-                $"^(?:{string.Join(
-                    '|',
-                    patterns.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries).Prepend("_confluent-ksql-.*"))})$",
-                RegexOptions.None,
-                MatchTimeout);
+            var alternatives = patterns
+                .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
+                .Prepend("_confluent-ksql-.*");
+            return new Regex($"^(?:{string.Join('|', alternatives)})$", RegexOptions.None, MatchTimeout);
         }
         catch (ArgumentException e)
         {

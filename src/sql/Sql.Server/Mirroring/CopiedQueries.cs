@@ -4,7 +4,7 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Server.Mirroring;
 
-/// <summary>Keeps a query with state that a mirror has copied from starting in a group of the source.</summary>
+/// <summary>Keeps a mirrored stateful query from starting in the consumer group that it had at the source.</summary>
 /// <remarks>The mirror may have copied the offsets of that group, and never copies the state that belongs to them.</remarks>
 internal static class CopiedQueries
 {
@@ -13,12 +13,14 @@ internal static class CopiedQueries
     /// <exception cref="SqlException">It names a view. After RESUME ALL, such a query fails if its topic has rows.</exception>
     public static PauseOrResume WithNewGroups(PauseOrResume resume, Catalog catalog)
     {
-        if (catalog.Queries.FirstOrDefault(query => query is { IsUnstartedCopy: true, View: not null } && query.Id == resume.Id) is { } view)
+        var resumedQueries = catalog.Queries.Where(query => resume.Id is null || query.Id == resume.Id);
+        var view = resumedQueries.FirstOrDefault(query => query is { IsUnstartedCopy: true, View: not null });
+        if (resume.Id is not null && view is not null)
         {
             throw new SqlException($"The query {view.Id} came by a mirror. {ViewAdvice(view)}");
         }
 
-        var groups = catalog.Queries.Where(query => NeedsNewGroup(query) && (resume.Id ?? query.Id) == query.Id)
+        var groups = resumedQueries.Where(NeedsNewGroup)
             .ToDictionary(query => query.Id, query => $"{query.Group}_{RandomNumberGenerator.GetHexString(12, lowercase: true)}");
         return groups.Count > 0 ? resume with { NewGroups = groups } : resume;
     }
@@ -30,13 +32,20 @@ internal static class CopiedQueries
     /// <exception cref="SqlException">The statement replaces such a query, and would start in its group.</exception>
     public static void CheckReplacement(Statement statement, Catalog catalog)
     {
-        if (statement is CreateAs { OrReplace: true } create
-            && catalog.Queries.FirstOrDefault(query => query.CreatesSink && query.Sink.Name == create.Name && NeedsNewGroup(query)) is { } copy)
+        if (statement is not CreateAs { OrReplace: true } create)
+        {
+            return;
+        }
+
+        var replacedQueries = catalog.Queries.Where(query => query.CreatesSink && query.Sink.Name == create.Name);
+        if (replacedQueries.FirstOrDefault(NeedsNewGroup) is { } copy)
         {
             throw new SqlException($"The query {copy.Id} came by a mirror and has no state here yet. RESUME or TERMINATE it before you replace it.");
         }
     }
 
-    private static bool NeedsNewGroup(Plan query) =>
-        query.IsUnstartedCopy && (query.View is not null || query.Topology.Stores.Count > 0 || query.Topology.InternalTopics.Count > 0);
+    private static bool NeedsNewGroup(Plan query) => query.IsUnstartedCopy && IsStateful(query);
+
+    private static bool IsStateful(Plan query) =>
+        query.View is not null || query.Topology.Stores.Count > 0 || query.Topology.InternalTopics.Count > 0;
 }

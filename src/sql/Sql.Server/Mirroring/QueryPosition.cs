@@ -29,12 +29,12 @@ internal sealed record QueryPosition(IReadOnlyDictionary<TopicPartition, long> O
         var committed = (await source.ListGroupOffsetsAsync([group], requireStable: true, cancellation))[group];
         var offsets = new Dictionary<TopicPartition, long>();
         var hasRecords = false;
-        foreach (var read in query.Sources.DistinctBy(input => input.Topic))
+        foreach (var inputSource in query.Sources.DistinctBy(input => input.Topic))
         {
-            IReadOnlyDictionary<int, FoundOffset>? begins = null;
-            foreach (var (index, end) in await source.ListOffsetsAsync(read.Topic, OffsetSpec.Latest, cancellation: cancellation))
+            IReadOnlyDictionary<int, FoundOffset>? startOffsets = null;
+            foreach (var (index, end) in await source.ListOffsetsAsync(inputSource.Topic, OffsetSpec.Latest, cancellation: cancellation))
             {
-                var partition = new TopicPartition(read.Topic, index);
+                var partition = new TopicPartition(inputSource.Topic, index);
                 if (committed.TryGetValue(partition, out var offset) && offset.Offset >= 0)
                 {
                     offsets[partition] = offset.Offset;
@@ -42,10 +42,13 @@ internal sealed record QueryPosition(IReadOnlyDictionary<TopicPartition, long> O
                 }
 
                 // Without an offset, the query would begin at this cluster's end, and miss the records since it was paused.
-                var from = query.Begins is null && QueryOptions.BeginsAtEnd(read, query.Settings) ? OffsetSpec.At(created) : OffsetSpec.Earliest;
-                begins ??= await source.ListOffsetsAsync(read.Topic, from, cancellation: cancellation);
-                offsets[partition] = Math.Max(
-                    begins[index].Offset ?? end.Offset ?? 0, query.Begins?.GetValueOrDefault(read.Topic)?.Offsets.ElementAtOrDefault(index) ?? 0);
+                var startsAtCreation = query.Begins is null && QueryOptions.BeginsAtEnd(inputSource, query.Settings);
+                var start = startsAtCreation ? OffsetSpec.At(created) : OffsetSpec.Earliest;
+                startOffsets ??= await source.ListOffsetsAsync(inputSource.Topic, start, cancellation: cancellation);
+                var listedOffset = startOffsets[index].Offset ?? end.Offset ?? 0;
+                var savedStart = query.Begins?.GetValueOrDefault(inputSource.Topic);
+                var savedOffset = savedStart?.Offsets.ElementAtOrDefault(index) ?? 0;
+                offsets[partition] = Math.Max(listedOffset, savedOffset);
                 hasRecords |= offsets[partition] < end.Offset;
             }
         }

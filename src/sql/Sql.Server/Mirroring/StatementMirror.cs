@@ -51,8 +51,11 @@ public sealed class StatementMirror(
     private readonly Dictionary<string, string> _failures = [];
     private readonly Dictionary<string, DateTimeOffset> _created = [];
 
-    /// <summary>The names that a mirror has created here, and those that this cluster has created, changed or started.</summary>
-    private readonly HashSet<string> _copied = [], _taken = [];
+    /// <summary>The names that a mirror has created here.</summary>
+    private readonly HashSet<string> _copied = [];
+
+    /// <summary>The names that this cluster has created, changed or started.</summary>
+    private readonly HashSet<string> _taken = [];
 
     /// <summary>By query: its offsets at the source in the last round.</summary>
     private readonly Dictionary<string, IReadOnlyDictionary<TopicPartition, long>> _seen = [];
@@ -64,9 +67,9 @@ public sealed class StatementMirror(
     /// <exception cref="ClientException">One of the clusters refuses, or does not respond.</exception>
     public async Task<IReadOnlyList<StatementNote>> CopyAsync(IReadOnlyDictionary<string, MirroredSqlTopic> topics, CancellationToken cancellation)
     {
-        var (theirs, ours) = await CatchUpAsync(cancellation);
+        var (sourceReplay, localReplay) = await CatchUpAsync(cancellation);
         var notes = new List<StatementNote>();
-        _pending.RemoveAll(entry => ours.Origins.Contains(entry.Origin));
+        _pending.RemoveAll(entry => localReplay.Origins.Contains(entry.Origin));
         foreach (var (origin, statement, effect) in _pending)
         {
             if (WhyNot(effect, topics) is { } reason)
@@ -85,24 +88,35 @@ public sealed class StatementMirror(
             await WriteAsync(statement.Record.Key ?? "", statement.Command! with { Plan = null }, change, origin, cancellation);
         }
 
-        await ours.CatchUpAsync(own, TrackLocal, cancellation);
+        await localReplay.CatchUpAsync(own, TrackLocal, cancellation);
         notes.AddRange(
             _failures.Select(failure => new StatementNote(failure.Key, $"The statement cannot be carried out here. {failure.Value}", true)));
-        foreach (var query in ours.Catalog.Queries.Where(query => query.IsPaused && StatementReplay.NameOf(query) is var name
-            && _copied.Contains(name) && !_taken.Contains(name)))
+        foreach (var query in localReplay.Catalog.Queries.Where(IsAwaitingHandover))
         {
-            var original = theirs.Catalog.Queries.FirstOrDefault(plan => plan.Id == query.Id);
-            if ((original is not null || _created.ContainsKey(query.Id)) && await HandOverAsync(query, original, topics, cancellation) is { } note)
+            var original = sourceReplay.Catalog.Queries.FirstOrDefault(plan => plan.Id == query.Id);
+            var isFromThisSource = original is not null || _created.ContainsKey(query.Id);
+            if (!isFromThisSource)
+            {
+                continue;
+            }
+
+            var note = await HandOverAsync(query, original, topics, cancellation);
+            if (note is not null)
             {
                 notes.Add(note);
             }
         }
 
-        notes.AddRange(
-            from query in ours.Catalog.Queries
-            let name = StatementReplay.NameOf(query)
-            where _copied.Contains(name) && _taken.Contains(name) && topics.GetValueOrDefault(query.Sink.Topic) is { IsWritable: false }
-            select NoteEarlyStart(query));
+        foreach (var query in localReplay.Catalog.Queries)
+        {
+            var name = StatementReplay.NameOf(query);
+            var isTakenOver = _copied.Contains(name) && _taken.Contains(name);
+            if (isTakenOver && topics.GetValueOrDefault(query.Sink.Topic) is { IsWritable: false })
+            {
+                notes.Add(NoteEarlyStart(query));
+            }
+        }
+
         return [.. notes.Distinct()];
     }
 
@@ -111,8 +125,8 @@ public sealed class StatementMirror(
     public async Task<IReadOnlyList<string>> FindWritersAsync(IReadOnlyCollection<string> topics, CancellationToken cancellation)
     {
         var running = new List<string>();
-        var (theirs, _) = await CatchUpAsync(cancellation);
-        foreach (var query in theirs.Catalog.Queries.Where(query => !query.IsPaused && topics.Contains(query.Sink.Topic)))
+        var (sourceReplay, _) = await CatchUpAsync(cancellation);
+        foreach (var query in sourceReplay.Catalog.Queries.Where(query => !query.IsPaused && topics.Contains(query.Sink.Topic)))
         {
             if (await QueryPosition.HasMembersAsync(source.Admin, _theirs.GroupBefore(query), cancellation)
                 || await QueryPosition.HasMembersAsync(source.Admin, _theirs.GroupOf(query), cancellation))
@@ -124,26 +138,46 @@ public sealed class StatementMirror(
         return running;
     }
 
-    private static StatementNote NoteEarlyStart(Plan query) => new(
-        query.Id,
-        $"The query was started or changed here, so its offsets are no longer copied. After the cutover of {query.Sink.Topic}, it repeats "
-            + $"the results that the source has written since.{(query.IsPaused ? "" : " It cannot write until then: PAUSE it here.")}",
-        NeedsUser: !query.IsPaused);
-
-    private async Task<(StatementReplay Theirs, StatementReplay Ours)> CatchUpAsync(CancellationToken cancellation)
+    private static StatementNote NoteEarlyStart(Plan query)
     {
-        var theirs = await StateTopics.FindAsync(source.Admin, _theirs.CommandTopic, cancellation)
+        var advice = query.IsPaused ? "" : " It cannot write until then: PAUSE it here.";
+        var text = "The query was started or changed here, so its offsets are no longer copied. After the cutover of "
+            + $"{query.Sink.Topic}, it repeats the results that the source has written since.{advice}";
+        return new StatementNote(query.Id, text, NeedsUser: !query.IsPaused);
+    }
+
+    private static string DescribePendingHandover(string topic, bool runsAtSource, bool isCutOver)
+    {
+        if (runsAtSource)
+        {
+            var cutoverAdvice = isCutOver ? "" : $", and cut over {topic}";
+            return $"The query runs at the source. To move it, pause it there{cutoverAdvice}.";
+        }
+
+        var condition = isCutOver ? "its last offsets have arrived" : $"{topic} is cut over";
+        return $"The query continues here when {condition}.";
+    }
+
+    private bool IsAwaitingHandover(Plan query)
+    {
+        var name = StatementReplay.NameOf(query);
+        return query.IsPaused && _copied.Contains(name) && !_taken.Contains(name);
+    }
+
+    private async Task<(StatementReplay Source, StatementReplay Local)> CatchUpAsync(CancellationToken cancellation)
+    {
+        var sourceTopic = await StateTopics.FindAsync(source.Admin, _theirs.CommandTopic, cancellation)
             ?? throw new SqlException($"The source has no topic {_theirs.CommandTopic}. Is '{sourceServiceId}' the ksql.service.id of its servers?");
-        var ours = await StateTopics.FindAsync(own.Admin, options.CommandTopic, cancellation)
+        var localTopic = await StateTopics.FindAsync(own.Admin, options.CommandTopic, cancellation)
             ?? throw new SqlException($"This cluster has no topic {options.CommandTopic}: none of its nodes serves SQL.");
-        if (_source?.TopicId != theirs.Id || _own?.TopicId != ours.Id)
+        if (_source?.TopicId != sourceTopic.Id || _own?.TopicId != localTopic.Id)
         {
             _pending.Clear();
             _failures.Clear();
             _copied.Clear();
             _taken.Clear();
-            _source = new(_theirs.CommandTopic, theirs.Id, schemas, _theirs.Settings, _functions.Value, isSource: true);
-            _own = new(options.CommandTopic, ours.Id, schemas, options.Settings, _functions.Value, isSource: false);
+            _source = new(_theirs.CommandTopic, sourceTopic.Id, schemas, _theirs.Settings, _functions.Value, isSource: true);
+            _own = new(options.CommandTopic, localTopic.Id, schemas, options.Settings, _functions.Value, isSource: false);
         }
 
         await _source!.CatchUpAsync(source, TrackSource, cancellation);
@@ -154,10 +188,13 @@ public sealed class StatementMirror(
     private void TrackSource(Replayed statement)
     {
         OnFailure(statement);
-        // A query is paused at the source in order to move it, and when it runs here is not the source's to say.
-        foreach (var (index, effect) in statement.Effects.Where(effect => effect.Change is not PauseOrResume && effect.Name != ProcessingLog).Index())
+        // PAUSE and RESUME are not copied: a query is paused at the source in order to move it, and this cluster
+        // decides when it runs here.
+        var effects = statement.Effects.Where(effect => effect.Change is not PauseOrResume && effect.Name != ProcessingLog);
+        foreach (var (index, effect) in effects.Index())
         {
-            _pending.Add(($"{sourceServiceId}:{_source!.TopicId}:{statement.Record.Offset}:{index}", statement, effect));
+            var origin = $"{sourceServiceId}:{_source!.TopicId}:{statement.Record.Offset}:{index}";
+            _pending.Add((origin, statement, effect));
             if (effect.Change is AddQuery add)
             {
                 _created.TryAdd(add.Id!, statement.Record.Timestamp);
@@ -167,20 +204,31 @@ public sealed class StatementMirror(
 
     private void TrackLocal(Replayed statement)
     {
-        if (statement.Origin is not null)
+        var isMirrored = statement.Origin is not null;
+        if (isMirrored)
         {
             OnFailure(statement);
         }
 
         foreach (var effect in statement.Effects)
         {
-            _ = (statement.Origin, effect.Change) switch
+            var isDrop = effect.Change is RemoveSource or RemoveType;
+            if (isMirrored && isDrop)
             {
-                (not null, RemoveSource or RemoveType) => _copied.Remove(effect.Name),
-                (not null, not PauseOrResume) => _copied.Add(effect.Name),
-                (null, RemoveSource or RemoveType) when !_copied.Contains(effect.Name) => _taken.Remove(effect.Name),
-                _ => _taken.Add(effect.Name),
-            };
+                _copied.Remove(effect.Name);
+            }
+            else if (isMirrored && effect.Change is not PauseOrResume)
+            {
+                _copied.Add(effect.Name);
+            }
+            else if (isDrop && !_copied.Contains(effect.Name))
+            {
+                _taken.Remove(effect.Name);
+            }
+            else
+            {
+                _taken.Add(effect.Name);
+            }
         }
     }
 
@@ -189,7 +237,7 @@ public sealed class StatementMirror(
     {
         var parts = (statement.Record.Key ?? "").Trim('"').Split('/');
         var name = parts is [_, var entity, ..] ? entity.Trim('`') : $"statement {statement.Record.Offset}";
-        name = name.Length > MaxSubjectLength ? name[..MaxSubjectLength] : name;
+        name = name[..Math.Min(name.Length, MaxSubjectLength)];
         if (statement.Failure is null || parts is [.., "drop"])
         {
             _failures.Remove(name);
@@ -200,11 +248,25 @@ public sealed class StatementMirror(
         }
     }
 
-    private string? WhyNot(Effect effect, IReadOnlyDictionary<string, MirroredSqlTopic> topics) =>
-        _taken.Contains(effect.Name) ? "this cluster has made, changed or started what it is about"
-        : effect.Uses.FirstOrDefault(name => _taken.Contains(name) && !_copied.Contains(name)) is { } other ? $"this cluster has its own {other}"
-        : _copied.Contains(effect.Name) && topics.GetValueOrDefault(effect.Topic ?? "") is { IsWritable: true } ? $"{effect.Topic} is cut over"
-        : null;
+    private string? WhyNot(Effect effect, IReadOnlyDictionary<string, MirroredSqlTopic> topics)
+    {
+        if (_taken.Contains(effect.Name))
+        {
+            return "this cluster has made, changed or started what it is about";
+        }
+
+        if (effect.Uses.FirstOrDefault(name => _taken.Contains(name) && !_copied.Contains(name)) is { } localName)
+        {
+            return $"this cluster has its own {localName}";
+        }
+
+        if (_copied.Contains(effect.Name) && topics.GetValueOrDefault(effect.Topic ?? "") is { IsWritable: true })
+        {
+            return $"{effect.Topic} is cut over";
+        }
+
+        return null;
+    }
 
     /// <summary>Copies the offsets of a paused query, and resumes it if they are final.</summary>
     /// <param name="original">Null if the source no longer has the query.</param>
@@ -219,7 +281,7 @@ public sealed class StatementMirror(
             return new(id, $"The query stays paused: the mirror has not got the topic {unknown.Topic}.");
         }
 
-        var isSwitched = topics[query.Sink.Topic].IsWritable;
+        var isCutOver = topics[query.Sink.Topic].IsWritable;
         if (query.Problem is { } problem)
         {
             return new(id, $"The query cannot run here. {problem}", NeedsUser: true);
@@ -227,7 +289,7 @@ public sealed class StatementMirror(
 
         if (query.View is not null)
         {
-            return new(id, $"The query stays paused. {CopiedQueries.ViewAdvice(query)}", isSwitched);
+            return new(id, $"The query stays paused. {CopiedQueries.ViewAdvice(query)}", isCutOver);
         }
 
         if (query.Topology.Stores.Count > 0 || query.Topology.InternalTopics.Count > 0)
@@ -236,7 +298,7 @@ public sealed class StatementMirror(
                 id,
                 $"The query has state, which is not copied, and stays paused. After the cutover of {query.Sink.Topic}, {resume} computes "
                     + "its results again from the records that its topics still have, and writes them again.",
-                isSwitched);
+                isCutOver);
         }
 
         if (original is null)
@@ -244,25 +306,27 @@ public sealed class StatementMirror(
             return new(id, $"The source has ended the query, and its last offsets with it. {resume} continues at those that were copied.", true);
         }
 
-        // Members first: the offsets of a group that had none are final.
+        // Check for members before reading the offsets: only then are the offsets of an empty group final.
         var group = _theirs.GroupBefore(original);
         var hasMembers = await QueryPosition.HasMembersAsync(source.Admin, group, cancellation);
         var position = await QueryPosition.ReadAsync(source.Admin, group, original, _created[id], cancellation);
         var (isSet, pending) = await writeOffsets(options.GroupOf(query), position.Offsets, query.Sink.Topic, cancellation);
         // A query that ksqlDB has paused stays in its group, and commits once more.
-        var rests = !hasMembers || (original.IsPaused && _seen.GetValueOrDefault(id)?.ToHashSet().SetEquals(position.Offsets) == true);
+        var isPausedAndStable = original.IsPaused
+            && _seen.TryGetValue(id, out var previousOffsets)
+            && previousOffsets.ToHashSet().SetEquals(position.Offsets);
+        var areOffsetsFinal = !hasMembers || isPausedAndStable;
         _seen.Remove(id);
         if (original.IsPaused)
         {
             _seen[id] = position.Offsets;
         }
 
-        if (!isSwitched || !rests || !isSet)
+        if (!isCutOver || !areOffsetsFinal || !isSet)
         {
-            var text = hasMembers && !original.IsPaused
-                ? $"The query runs at the source. To move it, pause it there{(isSwitched ? "" : $", and cut over {query.Sink.Topic}")}."
-                : $"The query continues here when {(isSwitched ? "its last offsets have arrived" : $"{query.Sink.Topic} is cut over")}.";
-            return new(id, $"{text} {pending}".TrimEnd(), isSwitched && hasMembers && !original.IsPaused);
+            var runsAtSource = hasMembers && !original.IsPaused;
+            var text = DescribePendingHandover(query.Sink.Topic, runsAtSource, isCutOver);
+            return new(id, $"{text} {pending}".TrimEnd(), NeedsUser: isCutOver && runsAtSource);
         }
 
         if (!position.IsKnown)

@@ -62,10 +62,14 @@ internal sealed class StatementReplay(
             foreach (var record in await consumer.PollAsync(cancellation))
             {
                 var origin = CommandRecord.OriginOf(record);
-                if ((origin is null || !Origins.Contains(origin)))
+                if (origin is null)
+                {
+                    replayed(Apply(record, origin: null));
+                }
+                else if (!Origins.Contains(origin))
                 {
                     replayed(Apply(record, origin));
-                    Origins.UnionWith(origin is null ? [] : [origin]);
+                    Origins.Add(origin);
                 }
 
                 _next = record.Offset + 1;
@@ -112,8 +116,8 @@ internal sealed class StatementReplay(
                 change = add with { Id = id };
             }
 
-            var begun = change is null ? null : Engine.Apply(change, record.Offset, statement.Text);
-            return new Replayed(record, origin, command, [.. EffectsOf(change, before, begun)], null);
+            var startedQuery = change is null ? null : Engine.Apply(change, record.Offset, statement.Text);
+            return new Replayed(record, origin, command, [.. EffectsOf(change, before, startedQuery)], null);
         }
         catch (Exception e) when (e is not LaterVersionException && !FailureClassifier.IsTransient(e))
         {
@@ -121,27 +125,45 @@ internal sealed class StatementReplay(
         }
     }
 
-    private static IEnumerable<Effect> EffectsOf(Change? change, Catalog before, Plan? begun) => change switch
+    private static IEnumerable<Effect> EffectsOf(Change? change, Catalog before, Plan? startedQuery) => change switch
     {
         AddSource add => [new(add.Source.Name, add.Source.Topic, add, [])],
         AlterColumns alter => [new(alter.Source.Name, alter.Source.Topic, alter, [])],
         RemoveSource remove => [new(remove.Name, before.Find(remove.Name).Topic, remove, [])],
         AddType add => [new($"type {add.Name}", null, add, [])],
         RemoveType remove => [new($"type {remove.Name}", null, remove, [])],
-        AddQuery add =>
-            [new(NameOf(begun!), add.Sink.Topic, add with { Id = begun!.Id }, [.. begun.Sources.Append(add.Sink).Select(source => source.Name)])],
-        EndQuery end => before.Queries.Where(query => (end.Id ?? query.Id) == query.Id)
+        AddQuery add => [CreateQueryEffect(add, startedQuery!)],
+        EndQuery end => FindQueries(before, end.Id)
             .Select(query => new Effect(NameOf(query), query.Sink.Topic, new EndQuery(query.Id), [])),
-        PauseOrResume { IsPaused: false } resume => before.Queries.Where(query => (resume.Id ?? query.Id) == query.Id)
+        PauseOrResume { IsPaused: false } resume => FindQueries(before, resume.Id)
             .Select(query => new Effect(NameOf(query), query.Sink.Topic, resume with { Id = query.Id }, [])),
         _ => [],
     };
 
-    /// <summary>ksqlDB counts a query's id from the statement before it, so the id cannot be distinguished from the record's offset.</summary>
-    private static string? SavedIdOf(Command command) =>
-        command.Plan is { ValueKind: JsonValueKind.Object } plan
-        && plan.TryGetProperty("queryPlan", out var query) && query.ValueKind == JsonValueKind.Object
-        && query.TryGetProperty("queryId", out var id) && id.ValueKind == JsonValueKind.String
-            ? id.GetString()
-            : null;
+    private static Effect CreateQueryEffect(AddQuery add, Plan query)
+    {
+        var usedNames = query.Sources.Append(add.Sink).Select(source => source.Name);
+        return new Effect(NameOf(query), add.Sink.Topic, add with { Id = query.Id }, [.. usedNames]);
+    }
+
+    /// <param name="id">Null for all queries.</param>
+    private static IEnumerable<Plan> FindQueries(Catalog catalog, string? id) =>
+        catalog.Queries.Where(query => id is null || query.Id == id);
+
+    /// <summary>ksqlDB derives a query's id from the previous statement, so the record's offset does not give it.</summary>
+    private static string? SavedIdOf(Command command)
+    {
+        if (command.Plan is not { ValueKind: JsonValueKind.Object } plan)
+        {
+            return null;
+        }
+
+        if (!plan.TryGetProperty("queryPlan", out var query) || query.ValueKind != JsonValueKind.Object)
+        {
+            return null;
+        }
+
+        var hasId = query.TryGetProperty("queryId", out var id) && id.ValueKind == JsonValueKind.String;
+        return hasId ? id.GetString() : null;
+    }
 }

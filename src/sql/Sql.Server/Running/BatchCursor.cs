@@ -29,14 +29,18 @@ internal sealed class BatchCursor(MilenaClient client, string topic, ServiceMemo
         var (header, records) = await _consumer!.NextAsync(cancellation);
 
         // The fetcher may move the position at any time, so it counts only where there are no records.
-        return new StoredBatch(header, records, records.IsEmpty ? _consumer.Position : header.NextOffset);
+        var nextOffset = records.IsEmpty ? _consumer.Position : header.NextOffset;
+        return new StoredBatch(header, records, nextOffset);
     }
 
     public async ValueTask DisposeAsync()
     {
         using (_reserved)
         {
-            await (_consumer?.DisposeAsync() ?? ValueTask.CompletedTask);
+            if (_consumer is not null)
+            {
+                await _consumer.DisposeAsync();
+            }
         }
     }
 }

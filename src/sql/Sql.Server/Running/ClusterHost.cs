@@ -43,9 +43,17 @@ internal sealed partial class ClusterHost(
     public int? PartitionsOf(string topic)
     {
         var found = Wait(client.Admin.DescribeTopicsAsync([topic]));
-        return found.Errors.Values.FirstOrDefault() is not { } error ? found[topic].Partitions.Count
-            : error.Code != ErrorCode.UnknownTopicOrPartition ? throw error
-            : _missing.TryGetValue(topic, out var missing) ? missing.Partitions : null;
+        if (found.Errors.Values.FirstOrDefault() is not { } error)
+        {
+            return found[topic].Partitions.Count;
+        }
+
+        if (error.Code != ErrorCode.UnknownTopicOrPartition)
+        {
+            throw error;
+        }
+
+        return _missing.TryGetValue(topic, out var deferred) ? deferred.Partitions : null;
     }
 
     public void CreateTopic(string topic, int partitions, int? replicas, IReadOnlyDictionary<string, string> settings)
@@ -76,7 +84,11 @@ internal sealed partial class ClusterHost(
     public void DeleteTopic(string topic, Guid id) => _cleanup.DeleteTopicAsync(topic, id).GetAwaiter().GetResult();
 
     /// <summary>The cluster's id of a topic; null where there is none.</summary>
-    public Guid? IdOf(string topic) => Wait(client.Admin.DescribeTopicsAsync([topic])).Values.TryGetValue(topic, out var found) ? found.Id : null;
+    public Guid? IdOf(string topic)
+    {
+        var descriptions = Wait(client.Admin.DescribeTopicsAsync([topic])).Values;
+        return descriptions.TryGetValue(topic, out var description) ? description.Id : null;
+    }
 
     /// <summary>Asks again for the partitions of a topic that this node has used, because the name may belong to a new topic now.</summary>
     public void CheckAgainAt(string topic)
@@ -107,9 +119,11 @@ internal sealed partial class ClusterHost(
 
     public void Start(Plan plan)
     {
-        var before = _ending.GetValueOrDefault(plan.Id, Task.CompletedTask);
+        var previousRun = _ending.GetValueOrDefault(plan.Id, Task.CompletedTask);
         _writers.Add(plan);
-        var query = _queries[plan.Id] = new PersistentQuery(plan, before, _writers, client, options, address, processingLog, queryChanged, logs);
+        var query = new PersistentQuery(
+            plan, previousRun, _writers, client, options, address, processingLog, queryChanged, logs);
+        _queries[plan.Id] = query;
         if (_hasCaughtUp)
         {
             query.Start();
@@ -128,18 +142,22 @@ internal sealed partial class ClusterHost(
     {
         _writers.Release(plan.Id);
         var group = options.GroupOf(plan);
-        _cleanup.OfQuery(group, TopicsOf(group));
+        _cleanup.OfQuery(group, ListInternalTopics(group));
         if (options.StateDirectory is { } directory)
         {
             _ending[plan.Id] = DeleteStateAsync(_ending.GetValueOrDefault(plan.Id, Task.CompletedTask), new StateFolder(directory, group));
         }
 
-        if (plan.Begins is null && options.GroupBefore(plan) is var before && before != group)
+        if (plan.Begins is null)
         {
-            _cleanup.OfQuery(before, TopicsOf(before));
+            var previousGroup = options.GroupBefore(plan);
+            if (previousGroup != group)
+            {
+                _cleanup.OfQuery(previousGroup, ListInternalTopics(previousGroup));
+            }
         }
 
-        IReadOnlyList<string> TopicsOf(string application) =>
+        IReadOnlyList<string> ListInternalTopics(string application) =>
             [
                 .. plan.Topology.InternalTopics.Keys.Select(topic => $"{application}-{topic}"),
                 .. plan.Topology.Stores.Where(store => store.Value.IsLogged).Select(store => $"{application}-{store.Key}-changelog")
@@ -193,11 +211,11 @@ internal sealed partial class ClusterHost(
     /// <param name="number">The number of the query's statement.</param>
     public async Task<AddQuery> BeginAsync(AddQuery query, long number, CancellationToken cancellation)
     {
-        var atEnd = QueryOptions.ReadFromEnd(query);
+        var topicsReadFromEnd = QueryOptions.ReadFromEnd(query);
         // A mirror's source may have a query with the same name and number, whose group has been copied.
         var suffix = query.Id is null && options.IdentitySlot() is { } slot ? $"_M{slot}" : "";
         // The id is saved, so that the query keeps its group and state if the command topic is copied and its records get other offsets.
-        return query with { Id = query.IdAt(number) + suffix, Begins = await EndsOfAsync(atEnd, cancellation) };
+        return query with { Id = query.IdAt(number) + suffix, Begins = await EndsOfAsync(topicsReadFromEnd, cancellation) };
     }
 
     /// <summary>
@@ -208,14 +226,17 @@ internal sealed partial class ClusterHost(
         var found = await client.Admin.DescribeTopicsAsync([.. topics], cancellation: cancellation);
         found.ThrowIfFailed();
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, QueryOptions.Reading);
-        var ends = await consumer.EndOffsetsAsync(
-            found.Values.SelectMany(topic =>
-                Enumerable.Range(0, topic.Value.Partitions.Count).Select(partition => new TopicPartition(topic.Key, partition))),
-            cancellation);
-        return ends.GroupBy(end => end.Key.Topic)
-            .ToDictionary(
-                topic => topic.Key,
-                topic => new TopicStart([.. topic.OrderBy(end => end.Key.Partition).Select(end => end.Value)], found[topic.Key].Id));
+        var partitions = found.Values.SelectMany(topic =>
+            Enumerable.Range(0, topic.Value.Partitions.Count).Select(index => new TopicPartition(topic.Key, index)));
+        var ends = await consumer.EndOffsetsAsync(partitions, cancellation);
+        var starts = new Dictionary<string, TopicStart>();
+        foreach (var topic in ends.GroupBy(end => end.Key.Topic))
+        {
+            var offsets = topic.OrderBy(end => end.Key.Partition).Select(end => end.Value);
+            starts.Add(topic.Key, new TopicStart([.. offsets], found[topic.Key].Id));
+        }
+
+        return starts;
     }
 
     public async ValueTask DisposeAsync()

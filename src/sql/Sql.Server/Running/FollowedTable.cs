@@ -40,7 +40,12 @@ internal sealed class FollowedTable : IAsyncDisposable
     public FollowedTable(MilenaClient client, string topic, WindowClause? window, ServiceMemory memory)
     {
         _memory = new MemoryAccount(memory, $"To be queried, the table in the topic {topic}") { IsLongLived = true };
-        _windowLength = window is null ? 0 : window.Kind == "SESSION" ? 2 * BytesOfTime : BytesOfTime;
+        _windowLength = window switch
+        {
+            null => 0,
+            { Kind: "SESSION" } => 2 * BytesOfTime,
+            _ => BytesOfTime,
+        };
         _opening = OpenAsync(client, topic);
     }
 
@@ -48,15 +53,24 @@ internal sealed class FollowedTable : IAsyncDisposable
     /// Whether an error has ended this copy, or it may hold windows that the topic no longer has. A consumer is not notified when retention
     /// deletes them.
     /// </summary>
-    public bool IsStale =>
-        _opening is { IsCompletedSuccessfully: true, Result.Ended.IsCompleted: true }
-        || (_windowLength > 0 && Stopwatch.GetElapsedTime(_startedAt) > Renewal);
+    public bool IsStale => HasFollowerEnded || MayHoldExpiredWindows;
 
     /// <summary>The records that are in no row, because they have no key or one without a window; null for none.</summary>
     public KeylessRecords? Keyless { get; private set; }
 
     /// <summary>The time since the last lookup.</summary>
-    public TimeSpan IdleFor => Volatile.Read(ref _waitingLookups) > 0 ? TimeSpan.Zero : Stopwatch.GetElapsedTime(Volatile.Read(ref _askedAt));
+    public TimeSpan IdleFor
+    {
+        get
+        {
+            var isInUse = Volatile.Read(ref _waitingLookups) > 0;
+            return isInUse ? TimeSpan.Zero : Stopwatch.GetElapsedTime(Volatile.Read(ref _askedAt));
+        }
+    }
+
+    private bool HasFollowerEnded => _opening is { IsCompletedSuccessfully: true, Result.Ended.IsCompleted: true };
+
+    private bool MayHoldExpiredWindows => _windowLength > 0 && Stopwatch.GetElapsedTime(_startedAt) > Renewal;
 
     /// <summary>The records of one key: several where it has windows.</summary>
     /// <exception cref="ClientException">The cluster does not respond, or the topic is gone.</exception>
@@ -67,7 +81,12 @@ internal sealed class FollowedTable : IAsyncDisposable
         lock (_lock)
         {
             ThrowIfTooLarge();
-            return _records.TryGetValue(key, out var found) ? [found] : _windows.TryGetValue(key, out var windows) ? [.. windows.Values] : [];
+            if (_records.TryGetValue(key, out var record))
+            {
+                return [record];
+            }
+
+            return _windows.TryGetValue(key, out var windows) ? [.. windows.Values] : [];
         }
     }
 
@@ -87,7 +106,7 @@ internal sealed class FollowedTable : IAsyncDisposable
             all.AddRange(_windows.Values.SelectMany(key => key.Values));
         }
 
-        all.Sort((one, other) => ByteOrder.Instance.Compare(one.Key, other.Key));
+        all.Sort((left, right) => ByteOrder.Instance.Compare(left.Key, right.Key));
         return all;
     }
 
@@ -106,14 +125,26 @@ internal sealed class FollowedTable : IAsyncDisposable
     {
         await _stopping.CancelAsync();
         await ((Task)_opening).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await (_opening.IsCompletedSuccessfully ? (await _opening).DisposeAsync() : ValueTask.CompletedTask);
+        if (_opening.IsCompletedSuccessfully)
+        {
+            var follower = await _opening;
+            await follower.DisposeAsync();
+        }
+
         _memory.Dispose();
     }
 
-    private static long SizeOf(StoredRecord record) => record.Key is null
-        ? 0
-        : BytesOfEntry + record.Key.Length + record.Value!.Length
-            + record.Headers!.Sum(header => BytesOfEntry + (2L * header.Key.Length) + (header.Value?.Length ?? 0));
+    private static long SizeOf(StoredRecord record)
+    {
+        if (record.Key is null)
+        {
+            return 0;
+        }
+
+        var headerBytes = record.Headers!.Sum(
+            header => BytesOfEntry + (2L * header.Key.Length) + (header.Value?.Length ?? 0));
+        return BytesOfEntry + record.Key.Length + record.Value!.Length + headerBytes;
+    }
 
     /// <summary>Stores a record under a key, or removes the key if the record has no value.</summary>
     /// <returns>How many bytes the entries have grown.</returns>
@@ -126,7 +157,9 @@ internal sealed class FollowedTable : IAsyncDisposable
             return -SizeOf(before);
         }
 
-        return SizeOf(entries[key] = record.Stored()) - SizeOf(before);
+        var stored = record.Stored();
+        entries[key] = stored;
+        return SizeOf(stored) - SizeOf(before);
     }
 
     private async Task<TopicFollower<byte[]>> OpenAsync(MilenaClient client, string topic)
@@ -143,7 +176,8 @@ internal sealed class FollowedTable : IAsyncDisposable
         try
         {
             var follower = await _opening.WaitAsync(cancellation);
-            await follower.WaitAsync(await EndsAsync(follower).WaitAsync(cancellation), cancellation);
+            var endOffsets = await EndsAsync(follower).WaitAsync(cancellation);
+            await follower.WaitAsync(endOffsets, cancellation);
         }
         finally
         {
@@ -157,13 +191,14 @@ internal sealed class FollowedTable : IAsyncDisposable
     {
         lock (_lock)
         {
-            return _waiting ??= Task.Run(() => CheckAsync(follower, _looking));
+            _waiting ??= Task.Run(() => CheckAsync(follower, _looking));
+            return _waiting;
         }
     }
 
-    private async Task<IReadOnlyDictionary<TopicPartition, long>> CheckAsync(TopicFollower<byte[]> follower, Task before)
+    private async Task<IReadOnlyDictionary<TopicPartition, long>> CheckAsync(TopicFollower<byte[]> follower, Task previousRequest)
     {
-        await before.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await previousRequest.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         lock (_lock)
         {
             _looking = _waiting!;
@@ -185,7 +220,8 @@ internal sealed class FollowedTable : IAsyncDisposable
             catch (SqlException e)
             {
                 _tooLarge = e;
-                (_records, _windows) = (new(ByteOrder.Instance), new(ByteOrder.Instance));
+                _records = new(ByteOrder.Instance);
+                _windows = new(ByteOrder.Instance);
                 _memory.Dispose();
                 throw;
             }
@@ -217,16 +253,17 @@ internal sealed class FollowedTable : IAsyncDisposable
         var key = record.Key[..^_windowLength];
         if (!_windows.TryGetValue(key, out var windows))
         {
-            _windows[key] = windows = new SortedDictionary<byte[], StoredRecord>(ByteOrder.Instance);
+            windows = new SortedDictionary<byte[], StoredRecord>(ByteOrder.Instance);
+            _windows[key] = windows;
         }
 
-        var grown = Put(windows, record.Key[^_windowLength..], record);
+        var addedBytes = Put(windows, record.Key[^_windowLength..], record);
         if (windows.Count == 0)
         {
             _windows.Remove(key);
         }
 
-        return grown;
+        return addedBytes;
     }
 
     private sealed class ByteOrder : IEqualityComparer<byte[]>, IComparer<byte[]>

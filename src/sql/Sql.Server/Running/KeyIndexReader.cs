@@ -18,7 +18,7 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
     private const int PageRecords = 1000;
     private const int MaxKnownTopics = 10_000;
 
-    /// <summary>For so long, a topic without an index is not asked again. A scan is right also if the topic has got one since.</summary>
+    /// <summary>How long a missing index is cached. A scan is still correct if the topic has got one since.</summary>
     private static readonly TimeSpan AbsenceLifetime = TimeSpan.FromSeconds(30);
 
     /// <summary>How long a query waits for an index that is being built, before it scans.</summary>
@@ -60,7 +60,12 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
             return null;
         }
 
-        return source.IsTable ? ReadTableAsync(source.Topic, keys, cancellation) : ReadStreamAsync(source.Topic, keys, range, cancellation);
+        if (source.IsTable)
+        {
+            return ReadTableAsync(source.Topic, keys, cancellation);
+        }
+
+        return ReadStreamAsync(source.Topic, keys, range, cancellation);
     }
 
     private async IAsyncEnumerable<StoredRecord> ReadTableAsync(
@@ -108,14 +113,17 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
     private async IAsyncEnumerable<StoredRecord> ReadStreamAsync(
         string topic, IReadOnlyList<byte[]> keys, RecordRange range, [EnumeratorCancellation] CancellationToken cancellation)
     {
-        var count = (await client.Admin.DescribeTopicAsync(topic, cancellation: cancellation)).Partitions.Count;
-        var partitions = keys.GroupBy(key => new TopicPartition(topic, Murmur2Hash.PartitionOf(key, count)))
-            .Where(same => range.HasPartition(same.Key.Partition)).OrderBy(same => same.Key.Partition).ToList();
-        var ends = await StableEndsAsync(partitions.Select(same => same.Key), cancellation);
-        foreach (var same in partitions)
+        var description = await client.Admin.DescribeTopicAsync(topic, cancellation: cancellation);
+        var keysByPartition = keys
+            .GroupBy(key => new TopicPartition(topic, Murmur2Hash.PartitionOf(key, description.Partitions.Count)))
+            .Where(group => range.HasPartition(group.Key.Partition))
+            .OrderBy(group => group.Key.Partition)
+            .ToList();
+        var ends = await StableEndsAsync(keysByPartition.Select(group => group.Key), cancellation);
+        foreach (var partitionKeys in keysByPartition)
         {
-            var end = Math.Min(ends[same.Key].Offset ?? 0, range.EndOffset);
-            await foreach (var record in MergeAsync(topic, [.. same], range.FromOffset, end, cancellation))
+            var end = Math.Min(ends[partitionKeys.Key].Offset ?? 0, range.EndOffset);
+            await foreach (var record in MergeAsync(topic, [.. partitionKeys], range.FromOffset, end, cancellation))
             {
                 yield return record;
             }
@@ -129,9 +137,10 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
         using var reserved = StatementBudget.OpenAccount(memory, "The query");
         var pageRecords = Math.Max(PageRecords / keys.Count, 1);
 
-        // By offset: each record that was read, and the place where a key's next page begins.
-        var waiting = new PriorityQueue<(byte[] Key, StoredRecord? Record), long>(keys.Select(key => ((key, (StoredRecord?)null), fromOffset)));
-        while (waiting.TryDequeue(out var next, out var offset) && offset < endOffset)
+        // Ordered by offset. An entry without a record marks the offset at which its key's next page begins.
+        var firstPages = keys.Select(key => ((key, (StoredRecord?)null), fromOffset));
+        var queue = new PriorityQueue<(byte[] Key, StoredRecord? Record), long>(firstPages);
+        while (queue.TryDequeue(out var next, out var offset) && offset < endOffset)
         {
             if (next.Record is { } stored)
             {
@@ -144,12 +153,12 @@ internal sealed class KeyIndexReader(MilenaClient client, ServiceMemory memory)
             foreach (var record in page.Records.Select(record => record.Stored()))
             {
                 reserved.Add(SizeOf(record));
-                waiting.Enqueue((next.Key, record), record.Offset);
+                queue.Enqueue((next.Key, record), record.Offset);
             }
 
             if (page.NextVersion is { } version)
             {
-                waiting.Enqueue((next.Key, null), version);
+                queue.Enqueue((next.Key, null), version);
             }
         }
     }

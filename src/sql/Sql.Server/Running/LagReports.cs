@@ -41,30 +41,46 @@ internal sealed partial class LagReports(
     }
 
     /// <summary>The lags of the stores that a node is restoring. Fully restored stores are not listed.</summary>
-    public StoreLags Of(string node) =>
-        node != self ? _reported.GetValueOrDefault(node) ?? new StoreLags(new Dictionary<string, PartitionLags>(), 0) : new StoreLags(
-            restoring().GroupBy(entry => $"{entry.Query}#{entry.Progress.Store}", entry => entry.Progress).ToDictionary(
-                store => store.Key,
-                store => new PartitionLags(store.DistinctBy(progress => progress.Partition).ToDictionary(
-                    progress => progress.Partition.ToString(CultureInfo.InvariantCulture),
-                    progress => new Lag(progress.Position, progress.End, Math.Max(0, progress.End - progress.Position))))),
-            DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+    public StoreLags Of(string node)
+    {
+        if (node != self)
+        {
+            return _reported.GetValueOrDefault(node) ?? new StoreLags(new Dictionary<string, PartitionLags>(), 0);
+        }
+
+        var lagsByStore = restoring()
+            .GroupBy(entry => $"{entry.Query}#{entry.Progress.Store}", entry => entry.Progress)
+            .ToDictionary(store => store.Key, ToPartitionLags);
+        return new StoreLags(lagsByStore, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+    }
 
     /// <summary>Reports periodically while state is being restored, and once more when the restore is complete.</summary>
     public Task Start(CancellationToken stopping) =>
         SupervisedLoop.Restarts((error, _) => NotPublished(logger, error.Message)).Start(() => ReportAsync(stopping), stopping);
+
+    private static PartitionLags ToPartitionLags(IEnumerable<RestoreProgress> partitions)
+    {
+        var lags = new Dictionary<string, Lag>();
+        foreach (var progress in partitions)
+        {
+            var lag = new Lag(progress.Position, progress.End, Math.Max(0, progress.End - progress.Position));
+            lags.TryAdd(progress.Partition.ToString(CultureInfo.InvariantCulture), lag);
+        }
+
+        return new PartitionLags(lags);
+    }
 
     private async Task ReportAsync(CancellationToken stopping)
     {
         while (true)
         {
             await Task.Delay(Interval, stopping);
-            var own = Of(self);
-            var isLagging = own.Stores.Count > 0;
+            var localLags = Of(self);
+            var isLagging = localLags.Stores.Count > 0;
             if (isLagging || _wasLagging)
             {
                 await others.RefreshAsync(queries(), stopping);
-                await others.ReportAsync(new LagReport(self, own), stopping);
+                await others.ReportAsync(new LagReport(self, localLags), stopping);
             }
 
             _wasLagging = isLagging;

@@ -13,11 +13,14 @@ internal static class Messages
     {
         _ when query?.Sink.View is not null => $"Created materialized view {query.Sink.Name}, which the query {query.Id} keeps current",
         _ when query is not null => $"Created query with ID {query.Id}",
-        AddSource add => add.Source.IsTable ? "Table created" : "Stream created",
+        AddSource { Source.IsTable: true } => "Table created",
+        AddSource => "Stream created",
         RemoveSource remove => $"Source `{remove.Name}` (topic: {before.Find(remove.Name).Topic}) was dropped.",
         EndQuery => "Query terminated.",
-        PauseOrResume pause => pause.IsPaused ? "Query paused." : "Query resumed.",
-        AlterColumns alter => $"{(alter.Source.IsTable ? "Table" : "Stream")} {alter.Source.Name} altered.",
+        PauseOrResume { IsPaused: true } => "Query paused.",
+        PauseOrResume => "Query resumed.",
+        AlterColumns { Source.IsTable: true } alter => $"Table {alter.Source.Name} altered.",
+        AlterColumns alter => $"Stream {alter.Source.Name} altered.",
         ChangeSetting setting => $"System property '{setting.Name}' was set to '{Redactor.Shown(setting.Name, setting.Value)}'.",
         AddType add => $"Type '{add.Name}' created as {add.Type}",
         RemoveType remove => $"Dropped type '{remove.Name}'",
@@ -26,13 +29,27 @@ internal static class Messages
 
     /// <summary>Warns of state without a bound, and if an INSERT INTO closes a loop. The loop is still accepted, as in ksqlDB.</summary>
     /// <returns>Null where there is nothing to warn of.</returns>
-    public static string? WarningOf(Change change, Catalog before) =>
-        change is AddQuery { PlannedView.View.Plan.Warnings: { Count: > 0 } warnings } ? string.Join('\n', warnings)
-        : change is AddQuery { CreatesSink: false } insert
-            && before.FindLoop(insert.Sink.Name, [.. insert.Planned!.From.Sources.Select(source => source.Name)]) is { } loop
-            ? $"Records go round in a loop, {string.Join(" -> ", loop)}, until a WHERE stops them. If none does, the topics grow without an end: "
-                + $"TERMINATE {insert.Id};"
-            : null;
+    public static string? WarningOf(Change change, Catalog before)
+    {
+        if (change is AddQuery { PlannedView.View.Plan.Warnings: { Count: > 0 } warnings })
+        {
+            return string.Join('\n', warnings);
+        }
+
+        if (change is not AddQuery { CreatesSink: false } insert)
+        {
+            return null;
+        }
+
+        var sourceNames = insert.Planned!.From.Sources.Select(source => source.Name);
+        if (before.FindLoop(insert.Sink.Name, [.. sourceNames]) is not { } loop)
+        {
+            return null;
+        }
+
+        return $"Records go round in a loop, {string.Join(" -> ", loop)}, until a WHERE stops them. "
+            + $"If none does, the topics grow without an end: TERMINATE {insert.Id};";
+    }
 
     /// <summary>The message for a statement that had nothing to change.</summary>
     public static string OfNothing(Statement statement, Catalog catalog) => statement switch

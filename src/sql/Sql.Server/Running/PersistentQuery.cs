@@ -93,8 +93,15 @@ internal sealed partial class PersistentQuery(
         }
 
         await new ViewTopics(client).CheckIntactAsync(plan, ApplicationId, _stopping.Token);
-        while (await RunWithAsync(await writers.UpstreamOfAsync(plan, _stopping.Token)))
+        while (true)
         {
+            var upstream = await writers.UpstreamOfAsync(plan, _stopping.Token);
+            var needsRestart = await RunWithAsync(upstream);
+            if (!needsRestart)
+            {
+                return;
+            }
+
             _stopping.Token.ThrowIfCancellationRequested();
         }
     }
@@ -103,27 +110,29 @@ internal sealed partial class PersistentQuery(
     private async Task<bool> RunWithAsync(Upstream upstream)
     {
         using var budget = StatementBudget.BeginPersistent(options.Memory);
-        var usual = QueryOptions.Of(plan, new SqlSettings(options.Settings), logs);
-        var running = usual with
+        var baseOptions = QueryOptions.Of(plan, new SqlSettings(options.Settings), logs);
+        var applicationServer = options.NodeSecret is { } secret ? $"{secret}@{address}" : address;
+        var streamsOptions = baseOptions with
         {
             Traffic = Traffic,
             OnUnreadable = failed =>
             {
                 Traffic.Of(failed.Record.Topic).Failed.AddBatch(1);
-                return usual.OnUnreadable(failed);
+                return baseOptions.OnUnreadable(failed);
             },
-            ApplicationServer = options.NodeSecret is { } secret ? $"{secret}@{address}" : address,
+            ApplicationServer = applicationServer,
             InstanceId = options.NodeName,
             ReleasesMembership = true,
             Retries = _retries,
             Upstream = upstream,
             ReserveMemory = budget.Add,
-            CommitsAtFailure = !usual.ExactlyOnce,
+            CommitsAtFailure = !baseOptions.ExactlyOnce,
             StateDirectory = options.StateDirectory,
             FirstOffsets = plan.Begins is { Count: > 0 } ? FirstOffsetsAsync : null,
         };
         Drops.ListenToRows(() => TaskContext.Current);
-        await using var application = _application = plan.Topology.Start(client, ApplicationId, Drops.Watch(running));
+        await using var application = plan.Topology.Start(client, ApplicationId, Drops.Watch(streamsOptions));
+        _application = application;
         HasFailed = false;
         changed();
         SqlMetrics.Add(application, plan.Id);
@@ -145,27 +154,28 @@ internal sealed partial class PersistentQuery(
 
     private async Task WatchProgressAsync()
     {
-        // After a failed check nothing is known. What keeps the brokers from responding has an alert of its own.
+        // After a failed check, progress is unknown. Unresponsive brokers have an alert of their own.
         IsStalled = false;
         await Task.Delay(ProgressCheckInterval, _stopping.Token);
-        var reading = QueryOptions.Of(plan, new SqlSettings(options.Settings), logs) with
+        var streamsOptions = QueryOptions.Of(plan, new SqlSettings(options.Settings), logs) with
         {
             FirstOffsets = plan.Begins is { Count: > 0 } ? FirstOffsetsAsync : null,
         };
-        var detector = new StallDetector(client, plan.Topology, ApplicationId, reading);
-        IReadOnlyCollection<RestoreProgress> restored = [];
+        var detector = new StallDetector(client, plan.Topology, ApplicationId, streamsOptions);
+        IReadOnlyCollection<RestoreProgress> previousProgress = [];
         while (true)
         {
             var restoring = Restoring.ToHashSet();
-            if (!restoring.IsSubsetOf(restored))
+            var hasRestoreAdvanced = !restoring.IsSubsetOf(previousProgress);
+            if (hasRestoreAdvanced)
             {
                 detector.Reset();
             }
 
-            restored = restoring;
+            previousProgress = restoring;
             var stall = await detector.MeasureStallAsync(_stopping.Token);
             var wasStalled = IsStalled;
-            IsStalled = stall >= MaxStall + reading.CommitInterval;
+            IsStalled = stall >= MaxStall + streamsOptions.CommitInterval;
             if (IsStalled && !wasStalled)
             {
                 Stalled(_logger, plan.Id, stall);
@@ -189,15 +199,33 @@ internal sealed partial class PersistentQuery(
     /// <remarks>Omits topics that have been recreated since, because all their records are newer than the statement.</remarks>
     private async Task<IReadOnlyDictionary<TopicPartition, long>> FirstOffsetsAsync(CancellationToken cancellation)
     {
-        var there = await client.Admin.DescribeTopicsAsync([.. plan.Begins!.Keys], cancellation: cancellation);
-        if (there.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } failure)
+        var descriptions = await client.Admin.DescribeTopicsAsync([.. plan.Begins!.Keys], cancellation: cancellation);
+        if (descriptions.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } failure)
         {
             throw failure;
         }
 
-        return plan.Begins.Where(topic => there.Values.TryGetValue(topic.Key, out var found) && (topic.Value.Id ?? found.Id) == found.Id)
-            .SelectMany(topic => topic.Value.Offsets.Select((offset, partition) => (new TopicPartition(topic.Key, partition), offset)))
-            .ToDictionary();
+        var offsets = new Dictionary<TopicPartition, long>();
+        foreach (var (topic, start) in plan.Begins)
+        {
+            if (!descriptions.Values.TryGetValue(topic, out var description))
+            {
+                continue;
+            }
+
+            var wasRecreated = start.Id is not null && start.Id != description.Id;
+            if (wasRecreated)
+            {
+                continue;
+            }
+
+            foreach (var (partition, offset) in start.Offsets.Index())
+            {
+                offsets.Add(new TopicPartition(topic, partition), offset);
+            }
+        }
+
+        return offsets;
     }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "The query {Query} has failed, and starts again in {Pause}: {Reason}")]

@@ -20,6 +20,10 @@ internal static class ProcessingEntries
     private const int MaxRecordLength = 128 << 10;
     private const int MaxTextLength = 2000;
 
+    private const int DeserializationErrorType = 0;
+    private const int ProcessingErrorType = 1;
+    private const int ThreadErrorType = 4;
+
     /// <summary>The member of a message that has its details, by the message's type.</summary>
     private static readonly string[] Members =
         ["deserializationError", "recordProcessingError", "productionError", "serializationError", "kafkaStreamsThreadError"];
@@ -29,7 +33,7 @@ internal static class ProcessingEntries
         var record = failed.Record;
         var target = failed.IsOfKey ? "key" : "value";
         var bytes = failed.IsOfKey ? record.Key : record.Value;
-        return Entry(query, 0, new JsonObject
+        return Entry(query, DeserializationErrorType, new JsonObject
         {
             ["target"] = target,
             ["errorMessage"] = $"The {target} of the record of {record.TopicPartition} at offset {record.Offset} cannot be read.",
@@ -40,15 +44,19 @@ internal static class ProcessingEntries
     }
 
     /// <param name="row">Null to include none.</param>
-    public static byte[] Unprocessed(string query, string message, Exception? cause, object?[]? row) => Entry(query, 1, new JsonObject
+    public static byte[] Unprocessed(string query, string message, Exception? cause, object?[]? row)
     {
-        ["errorMessage"] = message,
-        ["record"] = JsonOf(row)?.ToJsonString() is { Length: <= MaxRecordLength } text ? text : null,
-        ["cause"] = CausesOf(cause),
-    });
+        var rowJson = JsonOf(row)?.ToJsonString();
+        return Entry(query, ProcessingErrorType, new JsonObject
+        {
+            ["errorMessage"] = message,
+            ["record"] = rowJson is { Length: <= MaxRecordLength } ? rowJson : null,
+            ["cause"] = CausesOf(cause),
+        });
+    }
 
     /// <param name="node">The address of the node whose part of the query has failed.</param>
-    public static byte[] Failure(string query, string node, Exception error) => Entry(query, 4, new JsonObject
+    public static byte[] Failure(string query, string node, Exception error) => Entry(query, ThreadErrorType, new JsonObject
     {
         ["errorMessage"] = "The query has failed, and starts again.",
         ["threadName"] = node,

@@ -19,23 +19,32 @@ internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOp
     public string Topic => options.Topic;
 
     /// <summary>The statement that creates the stream over the topic; null if none is wanted.</summary>
-    public string? Statement => options.Stream is not { } stream ? null
-        : $"CREATE STREAM IF NOT EXISTS `{stream.ToUpperInvariant()}` ({ProcessingEntries.Columns}) "
-            + $"WITH (KAFKA_TOPIC='{options.Topic}', VALUE_FORMAT='JSON', KEY_FORMAT='KAFKA');";
+    public string? Statement
+    {
+        get
+        {
+            if (options.Stream is not { } stream)
+            {
+                return null;
+            }
+
+            return $"CREATE STREAM IF NOT EXISTS `{stream.ToUpperInvariant()}` ({ProcessingEntries.Columns}) "
+                + $"WITH (KAFKA_TOPIC='{options.Topic}', VALUE_FORMAT='JSON', KEY_FORMAT='KAFKA');";
+        }
+    }
 
     /// <summary>Creates the topic if that is wanted. It waits for the cluster, and logs a rejection.</summary>
-    public Task CreateTopicAsync(CancellationToken stopping) => !options.CreatesTopic ? Task.CompletedTask
-        : SupervisedLoop.Restarts((error, _) => NotCreated(error)).Unless(error => !FailureClassifier.IsTransient(error), NotCreated).RunAsync(
-            async () =>
-            {
-                var created = await client.Admin.CreateTopicsAsync(
-                    [new NewTopic(options.Topic, options.Partitions, options.Replicas)], cancellation: stopping);
-                if (created.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.TopicAlreadyExists) is { } rejection)
-                {
-                    throw rejection;
-                }
-            },
-            stopping);
+    public Task CreateTopicAsync(CancellationToken stopping)
+    {
+        if (!options.CreatesTopic)
+        {
+            return Task.CompletedTask;
+        }
+
+        return SupervisedLoop.Restarts((error, _) => NotCreated(error))
+            .Unless(error => !FailureClassifier.IsTransient(error), NotCreated)
+            .RunAsync(() => CreateTopicIfMissingAsync(stopping), stopping);
+    }
 
     public void NotCreated(Exception error) => NotSetUp(logger, options.Topic, error.Message);
 
@@ -46,13 +55,24 @@ internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOp
 
     public void Failed(Plan query, string node, Exception error) => Write(ProcessingEntries.Failure(query.Id, node, error));
 
+    private async Task CreateTopicIfMissingAsync(CancellationToken stopping)
+    {
+        var topic = new NewTopic(options.Topic, options.Partitions, options.Replicas);
+        var created = await client.Admin.CreateTopicsAsync([topic], cancellation: stopping);
+        if (created.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.TopicAlreadyExists) is { } rejection)
+        {
+            throw rejection;
+        }
+    }
+
     private void Write(byte[] entry) => _ = SendAsync(entry);
 
     private async Task SendAsync(byte[] entry)
     {
         try
         {
-            if (Interlocked.Add(ref _pendingBytes, entry.Length) > MaxPendingBytes)
+            var pendingBytes = Interlocked.Add(ref _pendingBytes, entry.Length);
+            if (pendingBytes > MaxPendingBytes)
             {
                 Lose("entries come faster than the topic takes them");
                 return;
@@ -72,7 +92,7 @@ internal sealed partial class ProcessingLog(MilenaClient client, ProcessingLogOp
 
     private void Lose(string reason)
     {
-        // Ever more seldom, because each bad record would otherwise fill the node's log instead.
+        // Log only at powers of two, because bad records would otherwise flood the node's log.
         var lost = Interlocked.Increment(ref _lost);
         if (long.IsPow2(lost))
         {

@@ -13,38 +13,46 @@ internal sealed record ProcessingLogOptions(string Topic, bool CreatesTopic, int
     /// <exception cref="FormatException">A value is of the wrong kind.</exception>
     public static ProcessingLogOptions? Of(IReadOnlyDictionary<string, string> settings, string serviceId)
     {
+        var topicName = ReadText("topic.name");
+        var streamName = ReadText("stream.name") ?? "KSQL_PROCESSING_LOG";
         var options = new ProcessingLogOptions(
-            Text("topic.name") ?? $"{serviceId}ksql_processing_log",
-            IsOn("topic.auto.create"),
-            Number("topic.partitions"),
-            Number("topic.replication.factor"),
-            IsOn("stream.auto.create") ? Text("stream.name") ?? "KSQL_PROCESSING_LOG" : null,
-            IsOn("rows.include"));
+            topicName ?? $"{serviceId}ksql_processing_log",
+            ReadFlag("topic.auto.create"),
+            ReadNumber("topic.partitions"),
+            ReadNumber("topic.replication.factor"),
+            ReadFlag("stream.auto.create") ? streamName : null,
+            ReadFlag("rows.include"));
         // Both names become part of a statement.
-        Require("topic.name", Text("topic.name")?.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-' or '.') != false, "the name of a topic");
-        Require("stream.name", options.Stream?.All(c => char.IsAsciiLetterOrDigit(c) || c is '_') != false, "letters, digits and underscores");
-        return options.CreatesTopic || options.Stream is not null || Text("topic.name") is not null ? options : null;
+        Require("topic.name", topicName is null || IsTopicName(topicName), "the name of a topic");
+        Require("stream.name", options.Stream is null || IsStreamName(options.Stream), "letters, digits and underscores");
+        var isEnabled = options.CreatesTopic || options.Stream is not null || topicName is not null;
+        return isEnabled ? options : null;
 
-        string? Text(string name) => settings.GetValueOrDefault(Prefix + name) is { Length: > 0 } text ? text : null;
+        string? ReadText(string name) => settings.GetValueOrDefault(Prefix + name) is { Length: > 0 } text ? text : null;
 
-        bool IsOn(string name)
+        bool ReadFlag(string name)
         {
-            Require(name, bool.TryParse(Text(name) ?? "false", out var isOn), "true or false");
+            Require(name, bool.TryParse(ReadText(name) ?? "false", out var isOn), "true or false");
             return isOn;
         }
 
-        int Number(string name)
+        int ReadNumber(string name)
         {
-            Require(name, int.TryParse(Text(name) ?? "1", CultureInfo.InvariantCulture, out var number) && number > 0, "a whole number above 0");
+            var isNumber = int.TryParse(ReadText(name) ?? "1", CultureInfo.InvariantCulture, out var number);
+            Require(name, isNumber && number > 0, "a whole number above 0");
             return number;
         }
 
-        void Require(string name, bool isValid, string takes)
+        void Require(string name, bool isValid, string expected)
         {
             if (!isValid)
             {
-                throw new FormatException($"'{Text(name)}' is no value for {Prefix}{name}: it takes {takes}.");
+                throw new FormatException($"'{ReadText(name)}' is no value for {Prefix}{name}: it takes {expected}.");
             }
         }
     }
+
+    private static bool IsTopicName(string name) => name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_' or '-' or '.');
+
+    private static bool IsStreamName(string name) => name.All(c => char.IsAsciiLetterOrDigit(c) || c is '_');
 }
