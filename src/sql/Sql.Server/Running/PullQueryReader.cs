@@ -53,7 +53,8 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
     {
         if (!source.IsTable)
         {
-            await foreach (var record in ReadSpansAsync(source.Topic, await SpansAsync(source.Topic, RecordRange.All, cancellation), cancellation))
+            var spans = await SpansAsync(source.Topic, RecordRange.All, cancellation);
+            await foreach (var record in ReadSpansAsync(source.Topic, spans, cancellation))
             {
                 yield return record;
             }
@@ -61,9 +62,19 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
             yield break;
         }
 
-        var records =
-            await QueryAsync(source, table => key is null ? table.AllAsync(cancellation) : table.FindAsync(key, cancellation), cancellation);
-        using var reserved = Reserve(key is null ? (long)Sizes.Entry * records.Count : 0);
+        IReadOnlyList<StoredRecord> records;
+        var listBytes = 0L;
+        if (key is null)
+        {
+            records = await QueryAsync(source, table => table.AllAsync(cancellation), cancellation);
+            listBytes = (long)Sizes.Entry * records.Count;
+        }
+        else
+        {
+            records = await QueryAsync(source, table => table.FindAsync(key, cancellation), cancellation);
+        }
+
+        using var reserved = Reserve(listBytes);
         foreach (var record in records)
         {
             yield return record;
@@ -77,13 +88,14 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         {
             // The rows of a table have the order of their keys, so it counts as one partition.
             var records = await QueryAsync(source, table => table.AllAsync(cancellation), cancellation);
-            return [.. Divide([new OffsetSpan(0, 0, records.Count)], keepsPartitions).Select(part => Slice(records, part[0]).ToAsyncEnumerable())];
+            var parts = Divide([new OffsetSpan(0, 0, records.Count)], keepsPartitions);
+            return [.. parts.Select(part => ReadSlice(records, part[0]).ToAsyncEnumerable())];
         }
 
         var spans = await SpansAsync(source.Topic, range, cancellation);
         return [.. Divide(spans, keepsPartitions).Select(part => ReadSpansAsync(source.Topic, part, cancellation))];
 
-        IEnumerable<StoredRecord> Slice(IReadOnlyList<StoredRecord> records, OffsetSpan span)
+        IEnumerable<StoredRecord> ReadSlice(IReadOnlyList<StoredRecord> records, OffsetSpan span)
         {
             using var reserved = Reserve(Sizes.Entry * span.Length);
             for (var index = (int)span.FromOffset; index < span.EndOffset; index++)
@@ -94,16 +106,24 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         }
     }
 
-    public async Task<long> CountAsync(Source source, RecordRange range, CancellationToken cancellation) => source.IsTable
-        ? await QueryAsync(source, table => table.CountAsync(cancellation), cancellation)
-        : (await SpansAsync(source.Topic, range, cancellation)).Sum(span => span.Length);
+    public async Task<long> CountAsync(Source source, RecordRange range, CancellationToken cancellation)
+    {
+        if (source.IsTable)
+        {
+            return await QueryAsync(source, table => table.CountAsync(cancellation), cancellation);
+        }
+
+        var spans = await SpansAsync(source.Topic, range, cancellation);
+        return spans.Sum(span => span.Length);
+    }
 
     public async Task<ScanPlan> PlanAsync(Source source, RecordRange range, bool keepsPartitions, CancellationToken cancellation)
     {
         var chunkLength = Math.Min(BlockLength, ColumnBatch.MaxCount);
         var versions = new Dictionary<int, LogVersion>();
         var spans = await SpansAsync(source.Topic, range, cancellation, versions);
-        var isCached = Cache.IsEnabled && spans.Exists(span => span.Length >= chunkLength) && await KeepsRecordsAsync(source.Topic, cancellation);
+        var isWorthCaching = Cache.IsEnabled && spans.Exists(span => span.Length >= chunkLength);
+        var isCached = isWorthCaching && await KeepsRecordsAsync(source.Topic, cancellation);
         return new ScanPlan(Divide(spans, keepsPartitions), chunkLength, isCached ? versions : []);
     }
 
@@ -122,7 +142,8 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
     public async ValueTask DisposeAsync()
     {
         Cache.Dispose();
-        await Task.WhenAll(_tables.Values.Select(table => table.Value).Concat(_replaced.Keys).Select(table => table.DisposeAsync().AsTask()));
+        var tables = _tables.Values.Select(table => table.Value).Concat(_replaced.Keys);
+        await Task.WhenAll(tables.Select(table => table.DisposeAsync().AsTask()));
     }
 
     private static string NameOf(Source table) => $"{table.Topic} {table.Window?.Kind}";
@@ -134,10 +155,14 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         return account;
     }
 
-    private List<List<OffsetSpan>> Divide(List<OffsetSpan> spans, bool keepsPartitions) =>
-        OffsetSpan.Divide(spans, (int)Math.Clamp(spans.Sum(span => span.Length) / RecordsPerReader, 1, MaxReaders), keepsPartitions);
+    private List<List<OffsetSpan>> Divide(List<OffsetSpan> spans, bool keepsPartitions)
+    {
+        var recordCount = spans.Sum(span => span.Length);
+        var readerCount = (int)Math.Clamp(recordCount / RecordsPerReader, 1, MaxReaders);
+        return OffsetSpan.Divide(spans, readerCount, keepsPartitions);
+    }
 
-    private async Task<T> QueryAsync<T>(Source source, Func<FollowedTable, Task<T>> ask, CancellationToken cancellation)
+    private async Task<T> QueryAsync<T>(Source source, Func<FollowedTable, Task<T>> query, CancellationToken cancellation)
     {
         await DropIdleAsync();
         var name = NameOf(source);
@@ -146,7 +171,7 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
             var table = _tables.GetOrAdd(name, _ => new Lazy<FollowedTable>(() => new FollowedTable(client, source.Topic, source.Window, Memory)));
             try
             {
-                return await ask(table.Value);
+                return await query(table.Value);
             }
             catch (Exception e) when (!cancellation.IsCancellationRequested)
             {
@@ -191,7 +216,10 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         }
     }
 
-    /// <summary>Whether a topic is known not to be compacted. Otherwise its cached columns are dropped: a cleaner runs unnoticed.</summary>
+    /// <summary>
+    /// Whether a topic is known not to be compacted. Otherwise its cached columns are dropped, because the cache cannot
+    /// detect that the log cleaner has removed records.
+    /// </summary>
     private async Task<bool> KeepsRecordsAsync(string topic, CancellationToken cancellation)
     {
         try
@@ -211,8 +239,8 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
         return false;
     }
 
-    /// <summary>The offsets that a topic holds now, as far as they can have records of the range.</summary>
-    /// <param name="versions">Gets those of the partitions whose version the cluster tells.</param>
+    /// <summary>The spans of a topic's current offsets that may contain records of the range.</summary>
+    /// <param name="versions">Receives the log version of each partition whose topic id and epoch are known.</param>
     private async Task<List<OffsetSpan>> SpansAsync(
         string topic, RecordRange range, CancellationToken cancellation, Dictionary<int, LogVersion>? versions = null)
     {
@@ -233,56 +261,71 @@ internal sealed class PullQueryReader(MilenaClient client) : ITopicReader, ILogR
             return [];
         }
 
-        // The ends come first: a partition that has no record from a time on has none below its earlier end either.
+        // Fetch the end offsets first: if the later lookup by time finds no record, there is none below these ends.
         var ends = await consumer.EndOffsetsAsync(partitions, cancellation);
-        var begins = range.FromTimeMs > 0
-            ? await consumer.OffsetsAsync(partitions, range.FromTimeMs, readCommitted: true, cancellation)
-            : await consumer.BeginningOffsetsAsync(partitions, cancellation);
-        return
-        [
-            .. partitions.Where(partition => begins[partition] >= 0)
-                .Select(partition => new OffsetSpan(
-                    partition.Partition, Math.Max(begins[partition], range.FromOffset), Math.Min(ends[partition], range.EndOffset)))
-                .Where(span => span.Length > 0)
-                .SelectMany(span => range.Summaries is { } summaries && versions.TryGetValue(span.Partition, out var version)
-                    ? summaries.Cut(span, version)
-                    : [span])
-        ];
+        var starts = range.FromTimeMs switch
+        {
+            > 0 => await consumer.OffsetsAsync(partitions, range.FromTimeMs, readCommitted: true, cancellation),
+            _ => await consumer.BeginningOffsetsAsync(partitions, cancellation),
+        };
+        var spans = new List<OffsetSpan>();
+        foreach (var partition in partitions.Where(partition => starts[partition] >= 0))
+        {
+            var fromOffset = Math.Max(starts[partition], range.FromOffset);
+            var endOffset = Math.Min(ends[partition], range.EndOffset);
+            var span = new OffsetSpan(partition.Partition, fromOffset, endOffset);
+            if (span.Length <= 0)
+            {
+                continue;
+            }
+
+            if (range.Summaries is { } summaries && versions.TryGetValue(span.Partition, out var version))
+            {
+                spans.AddRange(summaries.Cut(span, version));
+            }
+            else
+            {
+                spans.Add(span);
+            }
+        }
+
+        return spans;
     }
 
     /// <summary>The records of spans, in order within each partition.</summary>
-    /// <param name="spans">Those of a partition in their order.</param>
+    /// <param name="spans">In offset order within each partition.</param>
     private async IAsyncEnumerable<StoredRecord> ReadSpansAsync(
         string topic, List<OffsetSpan> spans, [EnumeratorCancellation] CancellationToken cancellation)
     {
         var buffers = new FetchBuffers(Memory);
         using var reserved = Reserve(buffers.Bytes);
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, buffers.Options);
-        var left = spans.GroupBy(span => span.Partition).ToDictionary(same => same.Key, same => new Queue<OffsetSpan>(same));
-        consumer.Assign(left.ToDictionary(pair => new TopicPartition(topic, pair.Key), pair => pair.Value.Peek().FromOffset));
-        while (left.Count > 0)
+        var spansByPartition = spans.GroupBy(span => span.Partition)
+            .ToDictionary(group => group.Key, group => new Queue<OffsetSpan>(group));
+        consumer.Assign(spansByPartition.ToDictionary(pair => new TopicPartition(topic, pair.Key), pair => pair.Value.Peek().FromOffset));
+        while (spansByPartition.Count > 0)
         {
             foreach (var record in await consumer.PollAsync(cancellation))
             {
-                if (left.TryGetValue(record.Partition, out var waiting) && record.Offset < waiting.Peek().EndOffset)
+                if (spansByPartition.TryGetValue(record.Partition, out var partitionSpans) && record.Offset < partitionSpans.Peek().EndOffset)
                 {
                     yield return record.Stored();
                 }
             }
 
-            foreach (var (number, waiting) in left)
+            foreach (var (number, pendingSpans) in spansByPartition)
             {
                 var partition = new TopicPartition(topic, number);
-                if (consumer.Position(partition) >= waiting.Peek().EndOffset)
+                if (consumer.Position(partition) >= pendingSpans.Peek().EndOffset)
                 {
-                    waiting.Dequeue();
-                    if (waiting.TryPeek(out var next))
+                    pendingSpans.Dequeue();
+                    if (pendingSpans.TryPeek(out var next))
                     {
                         consumer.Seek(partition, next.FromOffset);
                     }
                     else
                     {
-                        left.Remove(number);
+                        spansByPartition.Remove(number);
                         consumer.Unassign(partition);
                     }
                 }

@@ -61,7 +61,8 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
         {
             _hasCaughtUp = true;
             var used = topics.ToHashSet();
-            Keep(FinishAsync(_earlierGroups, _earlierTopics.Where(topic => !used.Contains(topic.Key)).ToDictionary()));
+            var unusedTopics = _earlierTopics.Where(topic => !used.Contains(topic.Key)).ToDictionary();
+            Keep(FinishAsync(_earlierGroups, unusedTopics));
         }
     }
 
@@ -73,8 +74,9 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
     /// <exception cref="ClientException">The cluster does not delete it.</exception>
     public async Task DeleteTopicAsync(string topic, Guid id, CancellationToken cancellation = default)
     {
-        var isThere = (await client.Admin.DescribeTopicsAsync([topic], cancellation: cancellation)).Values.TryGetValue(topic, out var found);
-        if (isThere && found!.Id != id)
+        var descriptions = await client.Admin.DescribeTopicsAsync([topic], cancellation: cancellation);
+        var exists = descriptions.Values.TryGetValue(topic, out var found);
+        if (exists && found!.Id != id)
         {
             return;
         }
@@ -96,10 +98,14 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
             }
         }
 
-        await DeleteAloneAsync(() =>
-            id != Guid.Empty ? client.Admin.DeleteTopicAsync(id, cancellation)
-                : isThere ? client.Admin.DeleteTopicAsync(topic, cancellation)
-                : Task.CompletedTask);
+        if (id != Guid.Empty)
+        {
+            await DeleteAloneAsync(() => client.Admin.DeleteTopicAsync(id, cancellation));
+        }
+        else if (exists)
+        {
+            await DeleteAloneAsync(() => client.Admin.DeleteTopicAsync(topic, cancellation));
+        }
     }
 
     public async ValueTask DisposeAsync()
@@ -118,17 +124,23 @@ internal sealed partial class QueryCleanup(MilenaClient client, ISchemaRegistry 
 
         await KeepTryingAsync("what earlier queries have left", async () =>
         {
-            var there = (await client.Admin.ListTopicsAsync(includeInternal: true, _stopping.Token))
+            var existingTopics = (await client.Admin.ListTopicsAsync(includeInternal: true, _stopping.Token))
                 .ToDictionary(topic => topic.Name, topic => topic.Id);
-            var known = (await client.Admin.ListGroupsAsync(cancellation: _stopping.Token)).Select(group => group.Id).ToHashSet();
-            foreach (var (topic, id) in topics.Where(topic => there.TryGetValue(topic.Key, out var id) && id == topic.Value))
+            var existingGroups = (await client.Admin.ListGroupsAsync(cancellation: _stopping.Token)).Select(group => group.Id).ToHashSet();
+            foreach (var (topic, id) in topics)
             {
-                await DeleteTopicAsync(topic, id, _stopping.Token);
+                if (existingTopics.TryGetValue(topic, out var currentId) && currentId == id)
+                {
+                    await DeleteTopicAsync(topic, id, _stopping.Token);
+                }
             }
 
-            foreach (var (group, own) in groups.Where(group => known.Contains(group.Key) || group.Value.Any(there.ContainsKey)))
+            foreach (var (group, internalTopics) in groups)
             {
-                Keep(DeleteAsync(group, own));
+                if (existingGroups.Contains(group) || internalTopics.Any(existingTopics.ContainsKey))
+                {
+                    Keep(DeleteAsync(group, internalTopics));
+                }
             }
         });
     }

@@ -47,18 +47,19 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
     /// <param name="task">Returns the task that has the row.</param>
     public void ListenToRows(Func<TaskContext?> task) => RowProblems.Listen(problem =>
     {
-        // A table computes with a row again when the row is replaced.
+        // A table evaluates a row again when the row is replaced. Its problem was reported the first time.
         if (task() is { IsOnOldValue: true })
         {
             return;
         }
 
+        var message = "An expression cannot be computed, and counts as null.";
         if (problem.Drop is { } cause)
         {
             Add(cause, task()?.Source, problem.Error);
+            message = $"A row is left out: {cause.Cause}.";
         }
 
-        var message = problem.Drop is null ? "An expression cannot be computed, and counts as null." : $"A row is left out: {problem.Drop.Cause}.";
         _log?.Unprocessed(plan, message, problem.Error, problem.Row);
     });
 
@@ -71,13 +72,23 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
             return;
         }
 
-        // No error: a null foreign key matches nothing, and a stream's record without a value is no row. JoinSide reports null keys.
-        if (reason is not (DroppedRecords.NoForeignKey or DroppedRecords.NoKeyOrValue))
+        if (reason == DroppedRecords.NoTime)
         {
-            Add(reason == DroppedRecords.NoTime ? DropCauses.NoTime(SourceOf(position?.Partition.Topic)) : new DropCause(reason), position, null);
+            Add(DropCauses.NoTime(SourceOf(position?.Partition.Topic)), position, error: null);
+        }
+        else if (reason is not (DroppedRecords.NoForeignKey or DroppedRecords.NoKeyOrValue))
+        {
+            // The two excluded reasons are not errors: a null foreign key matches nothing, and a stream's record
+            // without a value is not a row. JoinSide reports null keys.
+            Add(new DropCause(reason), position, error: null);
         }
 
-        var record = position is var (partition, offset) ? $"The record of {partition} at offset {offset}" : "A record";
+        var record = "A record";
+        if (position is not null)
+        {
+            record = $"The record of {position.Value.Partition} at offset {position.Value.Offset}";
+        }
+
         _log?.Unprocessed(plan, $"{record} is left out: {reason}.", cause: null, row: null);
     }
 
@@ -93,8 +104,9 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
 
     private void Add(DropCause cause, (TopicPartition Partition, long Offset)? position, Exception? error)
     {
-        if (position is var (partition, offset))
+        if (position is not null)
         {
+            var (partition, offset) = position.Value;
             if (_counted.GetValueOrDefault(partition, -1) == offset)
             {
                 return;
@@ -114,7 +126,8 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
     {
         if (Counter.AddDropped(cause, count))
         {
-            Dropped(logger, plan.Id, Counter.Report().Total, cause, error is null ? "" : $" {error.Message}");
+            var detail = error is null ? "" : $" {error.Message}";
+            Dropped(logger, plan.Id, Counter.Report().Total, cause, detail);
         }
     }
 

@@ -36,47 +36,85 @@ internal static class QueryOptions
     private const int MaxThreads = 100;
 
     /// <param name="server">The server's settings. Its processing guarantee applies to queries whose statement sets none.</param>
-    public static StreamsOptions Of(Plan plan, SqlSettings server, ILoggerFactory logs) => plan.View is not null
-        // Nothing is visible before a commit, so a view emits only the last change of each group until then.
-        ? Of(OfViews(plan.Settings), logs) with { EmitsEagerly = false, Tables = TablesOf(plan.Topology) }
-        : Of(plan.Settings[Guarantee] is null ? plan.Settings.With(Guarantee, server[Guarantee]) : plan.Settings, logs) with
+    public static StreamsOptions Of(Plan plan, SqlSettings server, ILoggerFactory logs)
+    {
+        if (plan.View is not null)
         {
-            // A query taken over from ksqlDB has no saved start offsets. If it has state, it rebuilds the state from the earliest records.
-            OffsetReset = plan.Begins is null && plan.Topology.Stores.Count == 0 && plan.Sources.Any(source => BeginsAtEnd(source, plan.Settings))
-                ? OffsetReset.Latest
-                : OffsetReset.Earliest,
-        };
+            // Nothing is visible before a commit, so a view emits only the last change of each group until then.
+            return Of(OfViews(plan.Settings), logs) with { EmitsEagerly = false, Tables = TablesOf(plan.Topology) };
+        }
+
+        var settings = plan.Settings;
+        if (settings[Guarantee] is null)
+        {
+            settings = settings.With(Guarantee, server[Guarantee]);
+        }
+
+        var options = Of(settings, logs);
+        // A query taken over from ksqlDB has no saved start offsets. If it has state, it rebuilds the state from the
+        // earliest records.
+        var isStatelessTakeover = plan.Begins is null && plan.Topology.Stores.Count == 0;
+        var startsAtEnd = isStatelessTakeover && plan.Sources.Any(source => BeginsAtEnd(source, plan.Settings));
+        return options with { OffsetReset = startsAtEnd ? OffsetReset.Latest : OffsetReset.Earliest };
+    }
 
     /// <summary>A view always runs exactly once: a record that counted twice would leave wrong rows for ever.</summary>
     public static SqlSettings OfViews(SqlSettings settings) => settings.With(Guarantee, "exactly_once_v2");
 
     /// <summary>The topics of which a new persistent query reads only new records. A materialized view has none.</summary>
-    public static IEnumerable<string> ReadFromEnd(AddQuery query) =>
-        (query.Planned?.From.Sources ?? query.PlannedView!.Value.View.Sources.Where(source => !source.IsTable && query.Sink.View is null))
-            .Where(source => BeginsAtEnd(source, query.Settings)).Select(source => source.Topic).Distinct();
+    public static IEnumerable<string> ReadFromEnd(AddQuery query)
+    {
+        var sources = query.Planned?.From.Sources
+            ?? query.PlannedView!.Value.View.Sources.Where(source => !source.IsTable && query.Sink.View is null);
+        return sources.Where(source => BeginsAtEnd(source, query.Settings)).Select(source => source.Topic).Distinct();
+    }
 
     public static StreamsOptions Of(SqlSettings settings, ILoggerFactory logs) => new()
     {
         ExactlyOnce = IsOnce(settings),
-        Threads = Math.Min(Number(settings, "num.stream.threads", 1), MaxThreads),
-        CommitInterval = TimeSpan.FromMilliseconds(Number(settings, "commit.interval.ms", IsOnce(settings) ? CommitOnceMs : CommitMs)),
-        Producer = settings["transaction.timeout.ms"] is null
-            ? Usual.Producer
-            : Usual.Producer with { TransactionTimeout = TimeSpan.FromMilliseconds(Number(settings, "transaction.timeout.ms", 0)) },
-        MaxTaskIdle = settings["max.task.idle.ms"] is null or "0"
-            ? TimeSpan.Zero
-            : TimeSpan.FromMilliseconds(Number(settings, "max.task.idle.ms", 0)),
-        ReplicationFactor = settings["replication.factor"] is null ? null : Number(settings, "replication.factor", 1),
+        Threads = Math.Min(FindPositiveInteger(settings, "num.stream.threads") ?? 1, MaxThreads),
+        CommitInterval = GetCommitInterval(settings),
+        Producer = GetProducerOptions(settings),
+        MaxTaskIdle = GetMaxTaskIdle(settings),
+        ReplicationFactor = FindPositiveInteger(settings, "replication.factor"),
         PurgeInterval = FindInterval(settings, Purge, MaxPurgeInterval) ?? Usual.PurgeInterval,
         // Read only committed records. Otherwise another query's uncommitted results would count twice if that query restarts.
         Consumer = Reading with { HeartbeatInterval = HeartbeatOf(settings) },
-        OnUnreadable = failed => FailureClassifier.SparesRecord(failed.Error) || FailsOnUnreadable(settings)
-            ? ErrorResponse.Fail
-            : ErrorResponse.Continue,
+        OnUnreadable = failed =>
+        {
+            var mustFail = FailureClassifier.SparesRecord(failed.Error) || FailsOnUnreadable(settings);
+            return mustFail ? ErrorResponse.Fail : ErrorResponse.Continue;
+        },
         // A failed query reports its error and restarts by itself.
         OnFailure = _ => FailureResponse.Stop,
         Logs = logs,
     };
+
+    private static TimeSpan GetCommitInterval(SqlSettings settings)
+    {
+        var defaultMs = IsOnce(settings) ? CommitOnceMs : CommitMs;
+        return TimeSpan.FromMilliseconds(FindPositiveInteger(settings, "commit.interval.ms") ?? defaultMs);
+    }
+
+    private static ProducerOptions GetProducerOptions(SqlSettings settings)
+    {
+        if (FindPositiveInteger(settings, "transaction.timeout.ms") is not { } timeoutMs)
+        {
+            return Usual.Producer;
+        }
+
+        return Usual.Producer with { TransactionTimeout = TimeSpan.FromMilliseconds(timeoutMs) };
+    }
+
+    private static TimeSpan GetMaxTaskIdle(SqlSettings settings)
+    {
+        if (settings["max.task.idle.ms"] == "0")
+        {
+            return TimeSpan.Zero;
+        }
+
+        return TimeSpan.FromMilliseconds(FindPositiveInteger(settings, "max.task.idle.ms") ?? 0);
+    }
 
     /// <returns>Null if the view reads only streams.</returns>
     private static ILookup<string, string>? TablesOf(Topology view)
@@ -84,22 +122,32 @@ internal static class QueryOptions
         var tables = view.Nodes.SelectMany(node => node.Stores, (node, store) => (Node: node, Store: store))
             .Where(use => use.Store.StartsWith(ViewTopology.TablePrefix, StringComparison.Ordinal))
             .DistinctBy(use => use.Store)
-            .ToLookup(use => TopicOf(use.Node), use => use.Store);
+            .ToLookup(use => FindSourceTopic(use.Node), use => use.Store);
         return tables.Count == 0 ? null : tables;
 
-        static string TopicOf(NodeDefinition node) => node is SourceDefinition source ? source.Topics[0] : TopicOf(node.Parents[0]);
+        static string FindSourceTopic(NodeDefinition node) => node is SourceDefinition source ? source.Topics[0] : FindSourceTopic(node.Parents[0]);
     }
 
     /// <summary>At most a third of the session timeout, so that a member stays in its group.</summary>
-    private static TimeSpan HeartbeatOf(SqlSettings settings) => FindInterval(settings, ConsumerHeartbeat, Reading.SessionTimeout / 3)
-        ?? FindInterval(settings, Heartbeat, Reading.SessionTimeout / 3) ?? Reading.HeartbeatInterval;
+    private static TimeSpan HeartbeatOf(SqlSettings settings)
+    {
+        var max = Reading.SessionTimeout / 3;
+        return FindInterval(settings, ConsumerHeartbeat, max)
+            ?? FindInterval(settings, Heartbeat, max)
+            ?? Reading.HeartbeatInterval;
+    }
 
     /// <summary>Released versions accept any value, and queries have stored them. So a value is brought within bounds, and never refused.</summary>
     /// <returns>Null if there is no whole number.</returns>
-    private static TimeSpan? FindInterval(SqlSettings settings, string name, TimeSpan max) =>
-        long.TryParse(settings[name], CultureInfo.InvariantCulture, out var ms)
-            ? TimeSpan.FromMilliseconds(Math.Clamp(ms, MinIntervalMs, max.TotalMilliseconds))
-            : null;
+    private static TimeSpan? FindInterval(SqlSettings settings, string name, TimeSpan max)
+    {
+        if (!long.TryParse(settings[name], CultureInfo.InvariantCulture, out var ms))
+        {
+            return null;
+        }
+
+        return TimeSpan.FromMilliseconds(Math.Clamp(ms, MinIntervalMs, max.TotalMilliseconds));
+    }
 
     private static bool FailsOnUnreadable(SqlSettings settings) =>
         "true".Equals(settings["ksql.fail.on.deserialization.error"], StringComparison.OrdinalIgnoreCase);
@@ -107,11 +155,16 @@ internal static class QueryOptions
     /// <inheritdoc cref="Check(SqlSettings)"/>
     public static void Check(Statement statement, SqlSettings settings, Catalog catalog)
     {
-        if (statement is CreateAs or InsertInto or CreateView)
+        switch (statement)
         {
-            var isView = statement is CreateView
-                || (statement is CreateAs create && ViewRouting.FindLimit(create.Query, catalog, settings.Functions, isPush: false) is not null);
-            Check(isView ? OfViews(settings) : settings);
+            case CreateView:
+            case CreateAs create
+                when ViewRouting.FindLimit(create.Query, catalog, settings.Functions, isPush: false) is not null:
+                Check(OfViews(settings));
+                break;
+            case CreateAs or InsertInto:
+                Check(settings);
+                break;
         }
     }
 
@@ -137,10 +190,10 @@ internal static class QueryOptions
     /// <exception cref="SqlException">The statement overrides a denied setting.</exception>
     public static void CheckGiven(IReadOnlyDictionary<string, string> given, SqlSettings server)
     {
-        var own = new SqlSettings(given);
+        var overrides = new SqlSettings(given);
         var denied = (server[KnownSettings.DenyList] ?? "")
             .Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries)
-            .Where(name => own[name] is not null)
+            .Where(name => overrides[name] is not null)
             .ToList();
         if (denied.Count > 0)
         {
@@ -177,7 +230,18 @@ internal static class QueryOptions
     };
 
     /// <exception cref="SqlException">The value is not a positive integer.</exception>
-    private static int Number(SqlSettings settings, string name, int usual) => settings[name] is not { } text ? usual
-        : int.TryParse(text, CultureInfo.InvariantCulture, out var number) && number > 0 ? number
-        : throw new SqlException($"{name} takes a whole number above 0, and not '{text}'.");
+    private static int? FindPositiveInteger(SqlSettings settings, string name)
+    {
+        if (settings[name] is not { } text)
+        {
+            return null;
+        }
+
+        if (!int.TryParse(text, CultureInfo.InvariantCulture, out var number) || number <= 0)
+        {
+            throw new SqlException($"{name} takes a whole number above 0, and not '{text}'.");
+        }
+
+        return number;
+    }
 }

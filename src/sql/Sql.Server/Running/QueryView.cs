@@ -36,13 +36,13 @@ internal sealed class QueryView(
         {
             // Requests for a group without a coordinator would last until their timeout.
             await others.RefreshAsync([.. plans.Where(HasCoordinator)], cancellation);
-            var read = plans.SelectMany(plan => plan.Sources.Select(source => (plan.Id, source.Topic))).ToList();
+            var inputs = plans.SelectMany(plan => plan.Sources.Select(source => (plan.Id, source.Topic))).ToList();
             var topics = await admin.DescribeTopicsAsync(plans.SelectMany(TopicsOf).Distinct(), cancellation: cancellation);
             var leaderless = topics.Values.Values.Where(topic => topic.Partitions.Any(partition => partition.Leader is null))
                 .Select(topic => topic.Name)
                 .ToHashSet();
             _health = plans.ToDictionary(plan => plan.Id, plan => leaderless.Overlaps(TopicsOf(plan)) ? WorkHealth.Leaderless : null);
-            _starved = read.Where(entry => topics.Errors.GetValueOrDefault(entry.Topic)?.Code == ErrorCode.UnknownTopicOrPartition)
+            _starved = inputs.Where(entry => topics.Errors.GetValueOrDefault(entry.Topic)?.Code == ErrorCode.UnknownTopicOrPartition)
                 .DistinctBy(entry => entry.Id)
                 .ToDictionary(
                     entry => entry.Id,
@@ -59,48 +59,42 @@ internal sealed class QueryView(
     {
         if (host.Queries.GetValueOrDefault(query) is { } running)
         {
-            // UNRESPONSIVE is a node that runs other queries, but not this one, and reports no failure. Its part is about to start, or
-            // the node does not respond.
-            var byNode = others.Known.Keys.Union(others.Failures.Keys).ToDictionary(
-                node => node,
-                node => others.Known.GetValueOrDefault(node)?.ContainsKey(query) == true ? Running
-                    : others.Failures.GetValueOrDefault(node)?.ContainsKey(query) == true ? Error
-                    : "UNRESPONSIVE");
-            var starved = _starved.GetValueOrDefault(query);
-            byNode[address] = running.HasFailed || starved is not null ? Error : Running;
-            var own = starved ?? (running.LastError is { } error ? ErrorOf(error) : null);
-            var elsewhere = others.Failures.Where(node => node.Value.ContainsKey(query))
-                .Select(node => node.Value[query] with { ErrorMessage = $"{node.Key}: {node.Value[query].ErrorMessage}" });
-            var dropped = others.Dropped.Select(node => node.GetValueOrDefault(query)).OfType<DropReport>();
-            var stall = running.IsStalled ? WorkHealth.Stalled : null;
-            return new QueryStatus(
-                byNode,
-                running.ApplicationId,
-                own is null ? [.. elsewhere] : [own, .. elsewhere],
-                DropReport.Sum([running.Drops.Counter.Report(), .. dropped]),
-                byNode.ContainsValue(Error)
-                    ? null
-                    : WorkHealth.Unknown(findCoordinatorProblem(running.ApplicationId)) ?? _health.GetValueOrDefault(query) ?? stall);
+            return GetRunningStatus(query, running);
         }
 
-        return catalog().Queries.FirstOrDefault(plan => plan.Id == query) is { IsPaused: true } paused
-            ? new QueryStatus(
-                others.Known.Keys.Union(others.Failures.Keys).Append(address).ToDictionary(node => node, _ => "PAUSED"), host.GroupOf(paused), [])
-            : readers.DroppedBy(query) is { } report ? new QueryStatus(new Dictionary<string, string> { [address] = Running }, "", [], report) : null;
+        if (catalog().Queries.FirstOrDefault(plan => plan.Id == query) is { IsPaused: true } paused)
+        {
+            var byNode = ListPeers().Append(address).ToDictionary(node => node, _ => "PAUSED");
+            return new QueryStatus(byNode, host.GroupOf(paused), Errors: []);
+        }
+
+        if (readers.DroppedBy(query) is { } pushQueryDrops)
+        {
+            var byNode = new Dictionary<string, string> { [address] = Running };
+            return new QueryStatus(byNode, Group: "", Errors: [], pushQueryDrops);
+        }
+
+        return null;
     }
 
     public async Task<ILookup<string, HostStatistic>> CountRecordsAsync(CancellationToken cancellation)
     {
         await RefreshAsync(cancellation);
-        return (await others.StatisticsAsync(cancellation)).Prepend(TopicStatistics.Of(host.Queries.Values, address))
-            .SelectMany(node => node).SelectMany(topic => topic.Value, (topic, count) => (topic.Key, count))
-            .ToLookup(entry => entry.Key, entry => entry.count);
+        var peerStatistics = await others.StatisticsAsync(cancellation);
+        var localStatistics = TopicStatistics.Of(host.Queries.Values, address);
+        var entries =
+            from node in peerStatistics.Prepend(localStatistics)
+            from topic in node
+            from statistic in topic.Value
+            select (Topic: topic.Key, Statistic: statistic);
+        return entries.ToLookup(entry => entry.Topic, entry => entry.Statistic);
     }
 
     public async Task<IReadOnlyList<TaskMetadata>> TasksOfAsync(string query, CancellationToken cancellation)
     {
         var partitions = others.Known.Values.Append(others.Own).SelectMany(node => node.GetValueOrDefault(query) ?? []).Distinct().ToList();
-        if (partitions.Count == 0 || catalog().Queries.FirstOrDefault(candidate => candidate.Id == query) is not { } plan || !HasCoordinator(plan))
+        var plan = catalog().Queries.FirstOrDefault(candidate => candidate.Id == query);
+        if (partitions.Count == 0 || plan is null || !HasCoordinator(plan))
         {
             return [];
         }
@@ -108,24 +102,90 @@ internal sealed class QueryView(
         var committed = await admin.ListGroupOffsetsAsync(host.GroupOf(plan), cancellation);
         // The client would retry a partition without a leader until its timeout, and hold up the states of all other queries.
         var topics = await admin.DescribeTopicsAsync(partitions.Select(partition => partition.Topic).Distinct(), cancellation: cancellation);
-        var led = partitions.Intersect(topics.Values.Values.SelectMany(topic => topic.Partitions
+        var partitionsWithLeader = topics.Values.Values.SelectMany(topic => topic.Partitions
             .Where(partition => partition.Leader is not null)
-            .Select(partition => new TopicPartition(topic.Name, partition.Partition))));
-        var ends = await admin.ListOffsetsAsync(led.ToDictionary(partition => partition, _ => OffsetSpec.Latest), cancellation: cancellation);
+            .Select(partition => new TopicPartition(topic.Name, partition.Partition)));
+        var specs = partitions.Intersect(partitionsWithLeader).ToDictionary(partition => partition, _ => OffsetSpec.Latest);
+        var ends = await admin.ListOffsetsAsync(specs, cancellation: cancellation);
         var names = plan.Topology.NamesFor(host.GroupOf(plan));
-        return
-        [
-            .. from part in Subtopology.Of(plan.Topology)
-               from partition in partitions
-               where part.Sources.Any(source => source.Reads(partition.Topic, names))
-               orderby part.Id, partition.Partition
-               let offset = new TaskOffset(
-                   new TaskPartition(partition.Topic, partition.Partition),
-                   ends.Values.TryGetValue(partition, out var end) ? end.Offset ?? -1 : -1,
-                   committed.TryGetValue(partition, out var position) ? position.Offset : -1)
-               group offset by new TaskId(part.Id, partition.Partition) into task
-               select new TaskMetadata(task.Key.ToString(), [.. task], TimeCurrentIdlingStarted: null),
-        ];
+        var tasks =
+            from subtopology in Subtopology.Of(plan.Topology)
+            from partition in partitions
+            where subtopology.Sources.Any(source => source.Reads(partition.Topic, names))
+            orderby subtopology.Id, partition.Partition
+            group GetTaskOffset(partition) by new TaskId(subtopology.Id, partition.Partition);
+        return [.. tasks.Select(task => new TaskMetadata(task.Key.ToString(), [.. task], TimeCurrentIdlingStarted: null))];
+
+        TaskOffset GetTaskOffset(TopicPartition partition)
+        {
+            var endOffset = ends.Values.TryGetValue(partition, out var end) ? end.Offset : null;
+            var committedOffset = committed.TryGetValue(partition, out var position) ? position.Offset : -1;
+            return new TaskOffset(new TaskPartition(partition.Topic, partition.Partition), endOffset ?? -1, committedOffset);
+        }
+    }
+
+    private QueryStatus GetRunningStatus(string query, PersistentQuery running)
+    {
+        var byNode = ListPeers().ToDictionary(node => node, node => GetPeerState(node, query));
+        var missingTopicError = _starved.GetValueOrDefault(query);
+        byNode[address] = running.HasFailed || missingTopicError is not null ? Error : Running;
+
+        var errors = new List<QueryError>();
+        if (missingTopicError is not null)
+        {
+            errors.Add(missingTopicError);
+        }
+        else if (running.LastError is { } lastError)
+        {
+            errors.Add(ErrorOf(lastError));
+        }
+
+        foreach (var (node, failures) in others.Failures)
+        {
+            if (failures.TryGetValue(query, out var failure))
+            {
+                errors.Add(failure with { ErrorMessage = $"{node}: {failure.ErrorMessage}" });
+            }
+        }
+
+        var peerDrops = others.Dropped.Select(node => node.GetValueOrDefault(query)).OfType<DropReport>();
+        var drops = DropReport.Sum([running.Drops.Counter.Report(), .. peerDrops]);
+        var health = byNode.ContainsValue(Error) ? null : FindHealthProblem(query, running);
+        return new QueryStatus(byNode, running.ApplicationId, errors, drops, health);
+    }
+
+    private IEnumerable<string> ListPeers() => others.Known.Keys.Union(others.Failures.Keys);
+
+    private string GetPeerState(string node, string query)
+    {
+        if (others.Known.GetValueOrDefault(node)?.ContainsKey(query) == true)
+        {
+            return Running;
+        }
+
+        if (others.Failures.GetValueOrDefault(node)?.ContainsKey(query) == true)
+        {
+            return Error;
+        }
+
+        // The node runs other queries, but not this one, and reports no failure. Its part is about to start, or the
+        // node does not respond.
+        return "UNRESPONSIVE";
+    }
+
+    private WorkHealth? FindHealthProblem(string query, PersistentQuery running)
+    {
+        if (findCoordinatorProblem(running.ApplicationId) is { } coordinatorProblem)
+        {
+            return WorkHealth.Unknown(coordinatorProblem);
+        }
+
+        if (_health.GetValueOrDefault(query) is { } problem)
+        {
+            return problem;
+        }
+
+        return running.IsStalled ? WorkHealth.Stalled : null;
     }
 
     private bool HasCoordinator(Plan plan) => findCoordinatorProblem(host.GroupOf(plan)) is null;

@@ -44,7 +44,7 @@ internal sealed class ReadAccess(UserPermissions rights, params IEnumerable<stri
         }
     }
 
-    /// <summary>The end of the results and the text of an error also tell something about the records.</summary>
+    /// <summary>Also checks at the end of the results and after an error: both reveal facts about the records.</summary>
     private async ValueTask<bool> MoveAsync<T>(IAsyncEnumerator<T> items)
     {
         try

@@ -39,7 +39,7 @@ internal sealed class ReaderQueries(MilenaClient client, TopicWriters writers, P
     }
 
     /// <exception cref="RejectedException">The user may not read all that the query reads.</exception>
-    /// <exception cref="SqlException">The query makes no sense.</exception>
+    /// <exception cref="SqlException">The query is invalid.</exception>
     public static PushPlan Prepare(Select select, Catalog catalog, SqlSettings settings, UserPermissions rights)
     {
         if (select.View is null)
@@ -51,7 +51,7 @@ internal sealed class ReaderQueries(MilenaClient client, TopicWriters writers, P
     }
 
     /// <param name="rights">The client's rights. The client gets rows only as long as it may read the sources.</param>
-    /// <exception cref="SqlException">The query makes no sense.</exception>
+    /// <exception cref="SqlException">The query is invalid.</exception>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public async Task<RowStream> StartAsync(
         Select select, Catalog catalog, SqlSettings settings, UserPermissions rights, CancellationToken cancellation)
@@ -63,36 +63,44 @@ internal sealed class ReaderQueries(MilenaClient client, TopicWriters writers, P
         budget.Add(buffers.Bytes);
 
         // One record can have any number of results, as with EXPLODE. The queue is emptied before the next record is processed.
-        var queued = new CallGuard(Growth.None);
+        var queueGuard = new CallGuard(Growth.None);
         var queuedBytes = 0L;
         var id = string.Create(CultureInfo.InvariantCulture, $"transient_{push.Name}_{Random.Shared.NextInt64()}");
         var plan = push.Build(id, select, settings, (row, isGone) =>
         {
-            queuedBytes = (results.Count == 0 ? 0 : queuedBytes) + Sizes.Entry + Sizes.Of(row);
-            queued.KeepBytes(queuedBytes);
+            if (results.Count == 0)
+            {
+                queuedBytes = 0;
+            }
+
+            queuedBytes += Sizes.Entry + Sizes.Of(row);
+            queueGuard.KeepBytes(queuedBytes);
             results.Enqueue(new ResultRow(row, isGone));
         });
         var upstream = await writers.UpstreamOfAsync(plan, cancellation);
         var options = QueryOptions.Of(settings, logs) with { Consumer = buffers.Options, ReserveMemory = budget.Add, Upstream = upstream };
         var drops = new QueryDrops(plan, processingLog, logs.CreateLogger("Milena.Sql")) { IsPush = true };
         var run = new SingleInstanceRun(plan.Topology, client, id, drops.Watch(options));
-        var atEnd = plan.Sources.Where(source => QueryOptions.BeginsAtEnd(source, settings) && (plan.View is null || !source.IsTable))
-            .Select(source => source.Topic).ToHashSet();
+        var topicsReadFromEnd = plan.Sources
+            .Where(source => QueryOptions.BeginsAtEnd(source, settings))
+            .Where(source => plan.View is null || !source.IsTable)
+            .Select(source => source.Topic)
+            .ToHashSet();
         try
         {
             // Fix the start offsets before responding: the client may write records at once, and expects to see them.
-            var begins = await run.FindBeginAsync(topic => atEnd.Contains(topic) ? OffsetReset.Latest : OffsetReset.Earliest, cancellation);
-            var follow = (CancellationToken token) => run.RunAsync(begins, results, token);
-            if (push.FindWholeView(select) is { } view && !atEnd.Contains(view.Topic))
+            var startOffsets = await run.FindBeginAsync(topic => topicsReadFromEnd.Contains(topic) ? OffsetReset.Latest : OffsetReset.Earliest, cancellation);
+            var follow = (CancellationToken token) => run.RunAsync(startOffsets, results, token);
+            if (push.FindWholeView(select) is { } view && !topicsReadFromEnd.Contains(view.Topic))
             {
                 var ranges = await new ViewTopics(client).RangesOfAsync([view.Topic], isStable: true, cancellation);
                 follow = token => new ViewFollower(client, view, buffers.Options, budget.Add).ReadAsync(ranges, token);
             }
 
-            return new RowStream(
-                id, [.. push.Columns.Select(column => new ResultColumn(column.Name, column.Type))], IsPushQuery: true,
-                select.Query.Limit, RowsAsync(plan, rights, drops, () => run.Context, follow), drops.Counter,
-                new ReadAccess(rights, plan.Sources.Select(source => source.Topic)));
+            var columns = push.Columns.Select(column => new ResultColumn(column.Name, column.Type));
+            var rows = RowsAsync(plan, rights, drops, () => run.Context, follow);
+            var access = new ReadAccess(rights, plan.Sources.Select(source => source.Topic));
+            return new RowStream(id, [.. columns], IsPushQuery: true, select.Query.Limit, rows, drops.Counter, access);
         }
         catch (StreamsException e)
         {
@@ -130,7 +138,7 @@ internal sealed class ReaderQueries(MilenaClient client, TopicWriters writers, P
     private static async Task<bool> HasNextAsync(
         QueryDrops drops, Func<TaskContext?> task, IAsyncEnumerator<ResultRow> rows, CancellationToken ending, CancellationToken reader)
     {
-        // For each row again, because an iterator continues in the context of its caller.
+        // Register the listener for each row, because an iterator resumes in its caller's execution context.
         drops.ListenToRows(task);
         try
         {

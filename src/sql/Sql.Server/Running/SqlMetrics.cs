@@ -22,15 +22,15 @@ public static class SqlMetrics
     private static Meter CreateMeter()
     {
         var meter = new Meter("Milena.Sql");
-        Count("consumed", "Records that a query has read", thread => thread.Processed);
-        Count("produced", "Records that a query has written", thread => thread.Produced);
+        AddInstruments("consumed", "Records that a query has read", thread => thread.Processed);
+        AddInstruments("produced", "Records that a query has written", thread => thread.Produced);
         return meter;
 
-        void Count(string done, string what, Func<StreamThread, Throughput> of)
+        void AddInstruments(string direction, string description, Func<StreamThread, Throughput> getThroughput)
         {
-            var name = $"ksql.ksql-engine-query-stats.messages-{done}";
-            meter.CreateObservableCounter($"{name}-total", () => OfQueries(thread => of(thread).Total), "{record}", $"{what}.");
-            meter.CreateObservableGauge($"{name}-per-sec", () => OfQueries(thread => of(thread).PerSecond()), "{record}/s", $"{what}, a second.");
+            var name = $"ksql.ksql-engine-query-stats.messages-{direction}";
+            meter.CreateObservableCounter($"{name}-total", () => OfQueries(thread => getThroughput(thread).Total), "{record}", $"{description}.");
+            meter.CreateObservableGauge($"{name}-per-sec", () => OfQueries(thread => getThroughput(thread).PerSecond()), "{record}/s", $"{description}, a second.");
         }
     }
 

@@ -104,9 +104,15 @@ internal sealed partial class SqlNode : IAsyncDisposable
         _topics = new ClusterTopics(client);
         _sweeping = SupervisedLoop.Restarts((error, _) => NotSwept(_logger, error.Message)).Start(SweepAsync, _stopping.Token);
         Printer = new TopicPrinter(client, schemas);
-        _following = options.QueriesFile is { } file
-            ? SupervisedLoop.Ends(FailFile).On(ServiceThreads.Scheduler).Start(() => RunFileAsync(file), _stopping.Token)
-            : following.Retrying.On(ServiceThreads.Scheduler).Start(OpenAsync, _stopping.Token);
+        if (options.QueriesFile is { } file)
+        {
+            _following = SupervisedLoop.Ends(FailFile).On(ServiceThreads.Scheduler)
+                .Start(() => RunFileAsync(file), _stopping.Token);
+        }
+        else
+        {
+            _following = following.Retrying.On(ServiceThreads.Scheduler).Start(OpenAsync, _stopping.Token);
+        }
     }
 
     public Engine Engine { get; }
@@ -157,9 +163,9 @@ internal sealed partial class SqlNode : IAsyncDisposable
     public async Task<Entity?> RespondAsync(Statement statement, Session session, UserPermissions rights, CancellationToken cancellation)
     {
         var catalog = Engine.Catalog;
-        var seen = new UserView(_queries, _topics, rights, catalog);
+        var userView = new UserView(_queries, _topics, rights, catalog);
         rights.Check(statement, catalog, Engine.Settings);
-        var response = await new StatementResponses(seen, seen, _connect, SchemasOf(rights))
+        var response = await new StatementResponses(userView, userView, _connect, SchemasOf(rights))
             .RespondAsync(statement, rights.SeenOf(catalog), Engine.Settings, session, cancellation);
         if (statement is not Explain { Explained: Select { Expression: not null } select } || response is not QueryDescriptionEntity explained)
         {
@@ -176,19 +182,26 @@ internal sealed partial class SqlNode : IAsyncDisposable
     public async Task<IReadOnlyList<string>> ExplainLookupsAsync(
         Select select, IDialect dialect, IReadOnlyDictionary<string, string> settings, UserPermissions rights, CancellationToken cancellation)
     {
-        var isSeen = true;
+        var maySeeAllSources = true;
         IReadOnlyList<PullQueries.SourceRows> sources;
         try
         {
-            sources = Engine.Ask(select, _reader, dialect, Engine.Settings.With(settings), source => isSeen &= rights.MaySee(source.Topic)).Sources;
+            sources = Engine.Ask(select, _reader, dialect, Engine.Settings.With(settings), NoteVisibility).Sources;
         }
         catch (SqlException)
         {
             return [];
         }
 
-        var lines = isSeen ? await Task.WhenAll(sources.Select(source => source.ExplainLookupAsync(cancellation))) : [];
+        if (!maySeeAllSources)
+        {
+            return [];
+        }
+
+        var lines = await Task.WhenAll(sources.Select(source => source.ExplainLookupAsync(cancellation)));
         return [.. lines.OfType<string>()];
+
+        void NoteVisibility(Source source) => maySeeAllSources &= rights.MaySee(source.Topic);
     }
 
     /// <summary>Serves a SELECT as a pull query or as a push query.</summary>
@@ -209,7 +222,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
             $"query_{DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()}",
             [.. response.Columns.Select(column => new ResultColumn(column.Name, column.Type, column.IsKey))],
             IsPushQuery: false,
-            null,
+            Limit: null,
             response.Rows.Select(row => new ResultRow(row)),
             response.Dropped,
             access);
@@ -247,7 +260,12 @@ internal sealed partial class SqlNode : IAsyncDisposable
             (CreateView create, AddQuery add) => (add.Sink.Topic, new ViewProperties(create).Common.Given),
             _ => ("", new Dictionary<string, object?>()),
         };
-        if (new SourceProperties(properties).Partitions is { } wanted && _host.PartitionsOf(topic) is { } found && found != wanted)
+        if (new SourceProperties(properties).Partitions is not { } wanted)
+        {
+            return;
+        }
+
+        if (_host.PartitionsOf(topic) is { } found && found != wanted)
         {
             throw new SqlException(
                 $"The topic '{topic}' exists with {found} partitions, and PARTITIONS says {wanted}. Remove PARTITIONS, or name another topic.");
@@ -257,7 +275,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
     /// <summary>Checks a statement, writes it to the topic, and waits until this node has carried it out.</summary>
     /// <param name="settings">Those that came with the statement.</param>
     /// <exception cref="RejectedException">The user may not do it.</exception>
-    /// <exception cref="SqlException">The statement makes no sense. It is not written.</exception>
+    /// <exception cref="SqlException">The statement is invalid. It is not written.</exception>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public async Task<Outcome> SubmitAsync(
         Statement statement, IReadOnlyDictionary<string, string> settings, UserPermissions rights, CancellationToken cancellation)
@@ -275,50 +293,22 @@ internal sealed partial class SqlNode : IAsyncDisposable
         }
 
         ThrowIfStatementsAreLost();
-        var id = CommandId.Of(statement) ?? throw new SqlException(statement is AssertValues or AssertSource
-            ? "ASSERT VALUES, NULL VALUES, STREAM and TABLE belong to tests, which 'milena sql test' runs, and not to a server."
-            : $"{statement.GetType().Name} is not supported yet.");
+        var id = CommandId.Of(statement) ?? throw CreateUnsupportedError(statement);
         // Check the size before a topic is created for the statement.
         RecordSize.Check("statement", Encoding.UTF8.GetByteCount(statement.Text));
-        var stopping = Task.CompletedTask;
+        var queriesStopped = Task.CompletedTask;
         await _submitting.WaitAsync(cancellation);
         try
         {
             var before = Engine.Catalog;
             // Preparing blocks on the cluster, so it must not run on a thread that serves requests.
-            var change = await ServiceThreads.Run(
-                () =>
-                {
-                    // Check rights only now: statements that were in progress may have changed what the names refer to.
-                    rights.Check(statement, before, Engine.Settings.With(settings));
-                    QueryOptions.CheckGiven(settings, Engine.Settings);
-                    QueryOptions.Check(statement, Engine.Settings.With(settings), before);
-
-                    CopiedQueries.CheckReplacement(statement, before);
-                    var prepared = Engine.Prepare(statement, Engine.Settings.With(settings), maker: new UserHost(_host, SchemasOf(rights), rights));
-                    CheckPartitions(statement, prepared);
-                    return prepared is PauseOrResume { IsPaused: false } resume ? CopiedQueries.WithNewGroups(resume, Engine.Catalog) : prepared;
-                },
-                cancellation);
+            var change = await ServiceThreads.Run(() => PrepareChange(statement, before, settings, rights), cancellation);
             if (change is null)
             {
                 return new Outcome(id, -1, Outcome.Success, Messages.OfNothing(statement, before));
             }
 
-            if (change is AddQuery query)
-            {
-                var views = new ViewTopics(_client);
-                await views.CheckUnusedAsync(query, cancellation);
-                change = await views.BeginAsync(await _host.BeginAsync(query, Volatile.Read(ref _next), cancellation), cancellation);
-            }
-
-            if (change is RemoveSource { DeletesTopic: true } removal && before.Sources.GetValueOrDefault(removal.Name) is { Topic: var dropped }
-                && await ServiceThreads.Run(() => _host.IdOf(dropped), cancellation) is { } topicId)
-            {
-                // Save the topic's id: by the time of the deletion, the name may belong to another topic.
-                change = removal with { Topic = (dropped, topicId) };
-            }
-
+            change = await AddClusterStateAsync(change, before, cancellation);
             var text = change is AddQuery { View: not null } view ? Command.PlaceholderFor(view.Sink) : statement.Text;
             var command = JsonSerializer.SerializeToUtf8Bytes(Command.Of(text, settings, _options.Settings), CommandJson.Default.Command);
             var plan = SavedPlan.Write(change);
@@ -329,16 +319,17 @@ internal sealed partial class SqlNode : IAsyncDisposable
             // Otherwise the outcome would be that of a lost statement with the same offset.
             ThrowIfStatementsAreLost();
             // The statement is written, so the topic must be deleted even if the client stops waiting.
-            var deleting = change is RemoveSource { DeletesTopic: true } drop && before.Sources.GetValueOrDefault(drop.Name) is { } source
-                ? Keep(DeleteTopicAsync(number, source.Topic, drop.Topic?.Id ?? Guid.Empty)) : Task.CompletedTask;
+            var deleting = StartTopicDeletion(change, before, number);
             if (!await HasAppliedAsync(number, cancellation))
             {
                 return new Outcome(id, number, Outcome.Queued, "Statement written to command topic");
             }
 
-            stopping = Task.WhenAll(_host.Ending.Except(endedBefore));
+            queriesStopped = Task.WhenAll(_host.Ending.Except(endedBefore));
             await deleting.WaitAsync(cancellation);
-            return OutcomeOf(number) with { Warning = Messages.WarningOf(change, before) is { } warning ? rights.Conceal(warning, before) : null };
+            var outcome = OutcomeOf(number);
+            var warning = Messages.WarningOf(change, before);
+            return outcome with { Warning = warning is null ? null : rights.Conceal(warning, before) };
         }
         catch (SqlException e) when (statement is DropSource)
         {
@@ -349,7 +340,7 @@ internal sealed partial class SqlNode : IAsyncDisposable
         {
             _submitting.Release();
             // A query that is still stopping would process what the client writes next. One that is stuck does not undo the statement.
-            await stopping.WaitAsync(_options.ResponseTimeout, cancellation)
+            await queriesStopped.WaitAsync(_options.ResponseTimeout, cancellation)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         }
     }
@@ -385,6 +376,62 @@ internal sealed partial class SqlNode : IAsyncDisposable
         }
     }
 
+    private static SqlException CreateUnsupportedError(Statement statement)
+    {
+        if (statement is AssertValues or AssertSource)
+        {
+            return new SqlException(
+                "ASSERT VALUES, NULL VALUES, STREAM and TABLE belong to tests, which 'milena sql test' runs, and not to a server.");
+        }
+
+        return new SqlException($"{statement.GetType().Name} is not supported yet.");
+    }
+
+    /// <returns>Null if the statement has nothing to change.</returns>
+    private Change? PrepareChange(
+        Statement statement, Catalog catalog, IReadOnlyDictionary<string, string> settings, UserPermissions rights)
+    {
+        // Check rights only now: statements that were in progress may have changed what the names refer to.
+        rights.Check(statement, catalog, Engine.Settings.With(settings));
+        QueryOptions.CheckGiven(settings, Engine.Settings);
+        QueryOptions.Check(statement, Engine.Settings.With(settings), catalog);
+        CopiedQueries.CheckReplacement(statement, catalog);
+
+        var userHost = new UserHost(_host, SchemasOf(rights), rights);
+        var change = Engine.Prepare(statement, Engine.Settings.With(settings), maker: userHost);
+        CheckPartitions(statement, change);
+        if (change is PauseOrResume { IsPaused: false } resume)
+        {
+            return CopiedQueries.WithNewGroups(resume, Engine.Catalog);
+        }
+
+        return change;
+    }
+
+    /// <summary>Adds what all nodes must agree on: a query's id and start offsets, or a dropped topic's id.</summary>
+    private async ValueTask<Change> AddClusterStateAsync(Change change, Catalog catalog, CancellationToken cancellation)
+    {
+        if (change is AddQuery query)
+        {
+            var views = new ViewTopics(_client);
+            await views.CheckUnusedAsync(query, cancellation);
+            query = await _host.BeginAsync(query, Volatile.Read(ref _next), cancellation);
+            return await views.BeginAsync(query, cancellation);
+        }
+
+        if (change is RemoveSource { DeletesTopic: true } drop && catalog.Sources.TryGetValue(drop.Name, out var source))
+        {
+            // Save the topic's id: by the time of the deletion, the name may belong to another topic.
+            var topicId = await ServiceThreads.Run(() => _host.IdOf(source.Topic), cancellation);
+            if (topicId is not null)
+            {
+                return drop with { Topic = (source.Topic, topicId.Value) };
+            }
+        }
+
+        return change;
+    }
+
     private ISchemaRegistry SchemasOf(UserPermissions rights) =>
         rights.Caller is { } caller && _schemasOf is not null ? _schemasOf(caller) : _host.Schemas;
 
@@ -407,17 +454,29 @@ internal sealed partial class SqlNode : IAsyncDisposable
         }
     }
 
-    private Task Keep(Task task)
+    /// <returns>A completed task if the change deletes no topic.</returns>
+    private Task StartTopicDeletion(Change change, Catalog catalog, long number)
     {
-        _deleting[task] = true;
-        task.ContinueWith(ended => _deleting.TryRemove(ended, out _), TaskScheduler.Default);
-        return task;
+        if (change is not RemoveSource { DeletesTopic: true } drop
+            || !catalog.Sources.TryGetValue(drop.Name, out var source))
+        {
+            return Task.CompletedTask;
+        }
+
+        var deletion = DeleteTopicAsync(number, source.Topic, drop.Topic?.Id ?? Guid.Empty);
+        _deleting[deletion] = true;
+        deletion.ContinueWith(ended => _deleting.TryRemove(ended, out _), TaskScheduler.Default);
+        return deletion;
     }
 
     private async Task OpenAsync()
     {
         await _topic.OpenAsync(_stopping.Token);
-        await (_log?.CreateTopicAsync(_stopping.Token) ?? Task.CompletedTask);
+        if (_log is not null)
+        {
+            await _log.CreateTopicAsync(_stopping.Token);
+        }
+
         lock (_carrying)
         {
             _host.CaughtUp(Engine.Sources.Select(source => source.Topic));
@@ -463,11 +522,16 @@ internal sealed partial class SqlNode : IAsyncDisposable
         {
             // A mirror writes a statement twice if its work moves to another node at that moment.
             var origin = CommandRecord.OriginOf(record);
-            if ((origin is null || !_mirrored.Contains(origin)))
+            var isDuplicate = origin is not null && _mirrored.Contains(origin);
+            if (!isDuplicate)
             {
                 var outcome = ApplyRecord(record);
-                _outcomes[outcome.CommandId] = _recent[record.Offset] = outcome;
-                _mirrored.UnionWith(origin is null ? [] : [origin]);
+                _recent[record.Offset] = outcome;
+                _outcomes[outcome.CommandId] = outcome;
+                if (origin is not null)
+                {
+                    _mirrored.Add(origin);
+                }
             }
 
             _recent.TryRemove(record.Offset - Recent, out _);
@@ -498,7 +562,11 @@ internal sealed partial class SqlNode : IAsyncDisposable
 
     private async Task RunFileAsync(string file)
     {
-        await (_log?.CreateTopicAsync(_stopping.Token) ?? Task.CompletedTask);
+        if (_log is not null)
+        {
+            await _log.CreateTopicAsync(_stopping.Token);
+        }
+
         _host.CaughtUp([]);
         await new StatementsFile(file, Engine, _host, new ViewTopics(_client), _logger).RunAsync(_stopping.Token);
         _ready.SetResult();
@@ -512,9 +580,15 @@ internal sealed partial class SqlNode : IAsyncDisposable
     }
 
     /// <summary>The built-in functions, and the user-defined functions in the extension folder.</summary>
-    public static FunctionCatalog FunctionsOf(SqlOptions options, ILogger log) =>
-        !options.HasExtensions ? FunctionCatalog.Standard
-        : ExtensionFolder.Add(FunctionCatalog.Standard, options.ExtensionFolder ?? ExtensionFolder.Default, (text, isProblem) =>
+    public static FunctionCatalog FunctionsOf(SqlOptions options, ILogger log)
+    {
+        if (!options.HasExtensions)
+        {
+            return FunctionCatalog.Standard;
+        }
+
+        var folder = options.ExtensionFolder ?? ExtensionFolder.Default;
+        return ExtensionFolder.Add(FunctionCatalog.Standard, folder, (text, isProblem) =>
         {
             if (isProblem)
             {
@@ -525,6 +599,10 @@ internal sealed partial class SqlNode : IAsyncDisposable
                 Loaded(log, text);
             }
         });
+    }
+
+    private static bool FailsOnEveryNode(Exception error) =>
+        error is not LaterVersionException && !FailureClassifier.IsTransient(error);
 
     /// <summary>Applies one record. It refuses only statements that every node refuses, so that a bad record does not block the later ones.</summary>
     /// <exception cref="Exception">The error is local to this node. Nothing was changed.</exception>
@@ -535,30 +613,35 @@ internal sealed partial class SqlNode : IAsyncDisposable
         try
         {
             var (_, statement, change) = CommandRecord.Read(record, Engine);
-            var taken = (change as AddSource)?.Source.Topic ?? (change as AddQuery)?.Sink.Topic;
-            if (taken is not null)
+            if (change is null)
             {
-                _host.CheckAgainAt(taken);
+                return new Outcome(id, record.Offset, Outcome.Success, Messages.OfNothing(statement, before));
             }
 
-            var query = change is null ? null : Engine.Apply(change, record.Offset, statement.Text);
+            var usedTopic = change switch
+            {
+                AddSource add => add.Source.Topic,
+                AddQuery add => add.Sink.Topic,
+                _ => null,
+            };
+            if (usedTopic is not null)
+            {
+                _host.CheckAgainAt(usedTopic);
+            }
+
+            var query = Engine.Apply(change, record.Offset, statement.Text);
             if (change is RemoveSource { Topic: var (topic, topicId) })
             {
                 _host.Dropped(topic, topicId);
             }
-            else if (taken is not null)
+            else if (usedTopic is not null)
             {
-                _host.CancelDeletion(taken);
+                _host.CancelDeletion(usedTopic);
             }
 
-            return new Outcome(
-                id,
-                record.Offset,
-                Outcome.Success,
-                change is null ? Messages.OfNothing(statement, before) : Messages.Of(change, before, query),
-                query?.Id);
+            return new Outcome(id, record.Offset, Outcome.Success, Messages.Of(change, before, query), query?.Id);
         }
-        catch (Exception e) when ((e is not LaterVersionException && !FailureClassifier.IsTransient(e)) || !ReferenceEquals(before, Engine.Catalog))
+        catch (Exception e) when (FailsOnEveryNode(e) || !ReferenceEquals(before, Engine.Catalog))
         {
             // A statement that has already changed the catalog is not retried: it could start its query twice.
             NotDone(_logger, record.Offset, _options.CommandTopic, e.Message);

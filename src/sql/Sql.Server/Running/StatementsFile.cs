@@ -29,18 +29,18 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
         foreach (var text in StatementTexts.Split(file))
         {
             var start = file.IndexOf(text, end, StringComparison.Ordinal);
-            var comments = text.Length - Comments.Sql.Blank(text).TrimStart().Length;
+            var leadingCommentLength = text.Length - Comments.Sql.Blank(text).TrimStart().Length;
             end = start + text.Length;
             try
             {
-                foreach (var statement in engine.Parse(StatementTexts.Substitute(text[comments..], _variables)))
+                foreach (var statement in engine.Parse(StatementTexts.Substitute(text[leadingCommentLength..], _variables)))
                 {
                     await ExecuteAsync(statement, number, cancellation);
                 }
             }
             catch (SqlException e)
             {
-                throw new SqlException(TextPlace.Of(file, start + comments).Locate(path, e.Message), e);
+                throw new SqlException(TextPlace.Of(file, start + leadingCommentLength).Locate(path, e.Message), e);
             }
 
             number++;
@@ -84,6 +84,11 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
                 throw new SqlException("a file of statements takes CREATE, INSERT INTO … SELECT, SET and DEFINE.");
         }
 
+        await ApplyWithRetriesAsync(statement, number, cancellation);
+    }
+
+    private async Task ApplyWithRetriesAsync(Statement statement, int number, CancellationToken cancellation)
+    {
         while (true)
         {
             try
@@ -91,7 +96,11 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
                 var settings = engine.Settings.With(_settings);
                 QueryOptions.Check(statement, settings, engine.Catalog);
                 var change = engine.Prepare(statement, settings);
-                change = change is AddQuery query ? await BeginAsync(query, number, cancellation) : change;
+                if (change is AddQuery query)
+                {
+                    change = await BeginAsync(query, number, cancellation);
+                }
+
                 if (change is not null)
                 {
                     engine.Apply(change, number, statement.Text);
@@ -118,7 +127,9 @@ internal sealed partial class StatementsFile(string path, Engine engine, Cluster
         var sources = $"{string.Join(' ', query.Expected!.Values)} {string.Join(' ', view.Partitions.Values)}";
         var plan = $"{view.Version} {view.Grace} {view.Query.TimeZone} {sources} {view.Query.Text}";
         var hash = Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(plan)), 0, 4);
-        return await views.BeginAsync(await host.BeginAsync(query with { Id = $"{query.IdAt(number)}_{hash}" }, number, cancellation), cancellation);
+        query = query with { Id = $"{query.IdAt(number)}_{hash}" };
+        query = await host.BeginAsync(query, number, cancellation);
+        return await views.BeginAsync(query, cancellation);
     }
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "{File}: {Notice}")]

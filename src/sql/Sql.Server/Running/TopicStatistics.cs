@@ -8,18 +8,27 @@ internal static class TopicStatistics
 {
     /// <param name="node">The address of this node.</param>
     /// <returns>By topic. Counts of zero are left out.</returns>
-    public static IReadOnlyDictionary<string, IReadOnlyList<HostStatistic>> Of(IEnumerable<PersistentQuery> queries, string node) =>
-        queries.SelectMany(query => CountsOf(query.Traffic)).Where(entry => entry.Count.Total > 0).GroupBy(entry => entry.Topic).ToDictionary(
-            topic => topic.Key,
-            topic => (IReadOnlyList<HostStatistic>)
-            [
-                .. topic.GroupBy(entry => entry.Name, entry => entry.Count).OrderBy(counts => counts.Key, StringComparer.Ordinal).Select(counts =>
-                    new HostStatistic(
-                        counts.Key,
-                        node,
-                        counts.Sum(count => counts.Key.EndsWith("-per-sec", StringComparison.Ordinal) ? count.PerSecond() : count.Total),
-                        counts.Max(count => count.LastBatchMs))),
-            ]);
+    public static IReadOnlyDictionary<string, IReadOnlyList<HostStatistic>> Of(
+        IEnumerable<PersistentQuery> queries, string node)
+    {
+        var counters = queries.SelectMany(query => CountsOf(query.Traffic)).Where(entry => entry.Count.Total > 0);
+        var statistics = new Dictionary<string, IReadOnlyList<HostStatistic>>();
+        foreach (var topic in counters.GroupBy(entry => entry.Topic))
+        {
+            var metrics = topic.GroupBy(entry => entry.Name, entry => entry.Count)
+                .OrderBy(metric => metric.Key, StringComparer.Ordinal);
+            statistics[topic.Key] = [.. metrics.Select(metric => SumCounters(metric.Key, metric, node))];
+        }
+
+        return statistics;
+    }
+
+    private static HostStatistic SumCounters(string name, IEnumerable<Throughput> counters, string node)
+    {
+        var isRate = name.EndsWith("-per-sec", StringComparison.Ordinal);
+        var sum = counters.Sum(counter => isRate ? counter.PerSecond() : counter.Total);
+        return new HostStatistic(name, node, sum, counters.Max(counter => counter.LastBatchMs));
+    }
 
     private static IEnumerable<(string Topic, string Name, Throughput Count)> CountsOf(TopicTraffic traffic)
     {

@@ -30,7 +30,7 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
             _writers[key] = writer with { Running = null };
         }
 
-        // That may have opened a loop, whose other queries now wait for their writers.
+        // This may have broken a cycle of queries. The remaining ones must then wait for their writers.
         _changed.Notify();
     }
 
@@ -43,8 +43,8 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
         }
     }
 
-    /// <summary>Finds the streams before a query's windows and joins in whose partitions the results of several tasks meet.</summary>
-    /// <remarks>The results of a single task are in the order of its input, so a query judges them like the records of a producer.</remarks>
+    /// <summary>Finds the input streams of a query's windows and joins that interleave results of several tasks.</summary>
+    /// <remarks>A single task writes in the order of its input, so a query treats it like any producer.</remarks>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
     public async Task<Upstream> UpstreamOfAsync(Plan plan, CancellationToken cancellation)
     {
@@ -71,7 +71,8 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
         while (true)
         {
             var changed = _changed.Next();
-            if (!(await UpstreamOfAsync(plan, cancellation)).Topics.ToHashSet().SetEquals(upstream.Topics))
+            var current = await UpstreamOfAsync(plan, cancellation);
+            if (!current.Topics.ToHashSet().SetEquals(upstream.Topics))
             {
                 return;
             }
@@ -82,32 +83,59 @@ internal sealed class TopicWriters(MilenaClient client, SqlOptions options)
 
     private List<Writer> Of(string topic) => [.. _writers.Where(entry => entry.Key.Topic == topic).Select(entry => entry.Value)];
 
-    private List<UpstreamWriter>? RunningOf(string topic) =>
-        Of(topic) is [_, ..] all ? [.. all.Select(writer => writer.Running).OfType<UpstreamWriter>()] : null;
-
-    private bool IsFedBy(string topic, string earlier, HashSet<string> seen) => topic == earlier
-        || (seen.Add(topic) && Of(topic).Where(writer => writer.Running is not null).SelectMany(writer => writer.Sources)
-            .Any(source => IsFedBy(source, earlier, seen)));
-
-    /// <param name="seen">The topics that were looked at, since INSERT INTO may close a loop.</param>
-    private async Task<bool> IsMixedAsync(string topic, HashSet<string> seen, CancellationToken cancellation)
+    /// <returns>Null if no query has written the topic.</returns>
+    private List<UpstreamWriter>? RunningOf(string topic)
     {
-        var writers = seen.Add(topic) ? Of(topic) : [];
-        if (writers is not [var only])
+        var writers = Of(topic);
+        if (writers.Count == 0)
+        {
+            return null;
+        }
+
+        return [.. writers.Select(writer => writer.Running).OfType<UpstreamWriter>()];
+    }
+
+    private bool IsFedBy(string topic, string upstreamTopic, HashSet<string> visited)
+    {
+        if (topic == upstreamTopic)
+        {
+            return true;
+        }
+
+        if (!visited.Add(topic))
+        {
+            return false;
+        }
+
+        var sources = Of(topic).Where(writer => writer.Running is not null).SelectMany(writer => writer.Sources);
+        return sources.Any(source => IsFedBy(source, upstreamTopic, visited));
+    }
+
+    /// <param name="visited">The topics that were looked at, since INSERT INTO may close a loop.</param>
+    private async Task<bool> IsMixedAsync(string topic, HashSet<string> visited, CancellationToken cancellation)
+    {
+        if (!visited.Add(topic))
+        {
+            return false;
+        }
+
+        var writers = Of(topic);
+        if (writers is not [var writer])
         {
             return writers.Count > 1;
         }
 
-        var found = await client.Admin.DescribeTopicsAsync([.. only.Sources.Distinct()], cancellation: cancellation);
+        var found = await client.Admin.DescribeTopicsAsync([.. writer.Sources.Distinct()], cancellation: cancellation);
         if (found.Errors.Values.FirstOrDefault(error => error.Code != ErrorCode.UnknownTopicOrPartition) is { } failure)
         {
             throw failure;
         }
 
-        foreach (var source in only.Sources)
+        foreach (var source in writer.Sources)
         {
             // A topic that is gone may have had several partitions.
-            if (!found.Values.TryGetValue(source, out var read) || read.Partitions.Count > 1 || await IsMixedAsync(source, seen, cancellation))
+            var hasOnePartition = found.Values.TryGetValue(source, out var description) && description.Partitions.Count <= 1;
+            if (!hasOnePartition || await IsMixedAsync(source, visited, cancellation))
             {
                 return true;
             }

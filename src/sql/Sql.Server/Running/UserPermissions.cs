@@ -24,9 +24,13 @@ internal sealed class UserPermissions(HttpCaller? caller)
     /// <exception cref="SqlException">The statement names a stream or table that does not exist.</exception>
     public void Check(Statement statement, Catalog catalog, SqlSettings settings)
     {
+        if (caller is null)
+        {
+            return;
+        }
+
         switch (statement)
         {
-            case var _ when caller is null:
             case SetProperty or DefineVariable or DescribeFunction or ShowList { What: Listed.Functions or Listed.Types or Listed.Variables }:
             // The responses to these statements are filtered to what the user may see.
             case ShowSources or DescribeSource or ShowQueries or ShowTopics or Explain or AssertTopic or AssertSchema:
@@ -56,7 +60,11 @@ internal sealed class UserPermissions(HttpCaller? caller)
                     Require(Operation.Read, topic);
                 }
 
-                CheckChange(create.OrReplace ? catalog.Sources.GetValueOrDefault(create.Name) : null);
+                if (create.OrReplace)
+                {
+                    CheckChange(catalog.Sources.GetValueOrDefault(create.Name));
+                }
+
                 break;
             case AlterSource alter:
                 CheckChange(catalog.Sources.GetValueOrDefault(alter.Name));
@@ -79,8 +87,11 @@ internal sealed class UserPermissions(HttpCaller? caller)
             case ResumeQuery { Id: { } id }:
                 CheckChange(SinkOf(id, catalog), id);
                 break;
+            case ReadOnlyStatement:
+                RequireCluster(Operation.Describe);
+                break;
             default:
-                RequireCluster(statement is ReadOnlyStatement ? Operation.Describe : Operation.Alter);
+                RequireCluster(Operation.Alter);
                 break;
         }
     }
@@ -90,7 +101,12 @@ internal sealed class UserPermissions(HttpCaller? caller)
     /// <exception cref="SqlException">The query names a stream or table that does not exist.</exception>
     public void CheckReads(Query query, Catalog catalog)
     {
-        foreach (var source in caller is null ? [] : query.Joins.Select(join => join.Source).Prepend(query.From))
+        if (caller is null)
+        {
+            return;
+        }
+
+        foreach (var source in query.Joins.Select(join => join.Source).Prepend(query.From))
         {
             Require(Operation.Read, ForLookups(catalog).Find(source.Name));
         }
@@ -122,12 +138,18 @@ internal sealed class UserPermissions(HttpCaller? caller)
     /// <exception cref="RejectedException">The user is denied this operation, or Describe, on the topic.</exception>
     public void Require(Operation operation, Source source, string? shownAs = null)
     {
-        if (FindDenied(operation, source.Topic) is { } denied)
+        if (FindDenied(operation, source.Topic) is not { } denied)
         {
-            throw MaySee(source.Topic)
-                ? Denied(denied, source.Topic)
-                : new RejectedException(HttpAccess.Forbidden, $"Authorization denied to {denied} on the topic of {shownAs ?? source.Name}");
+            return;
         }
+
+        if (MaySee(source.Topic))
+        {
+            throw Denied(denied, source.Topic);
+        }
+
+        throw new RejectedException(
+            HttpAccess.Forbidden, $"Authorization denied to {denied} on the topic of {shownAs ?? source.Name}");
     }
 
     /// <summary>
@@ -136,7 +158,8 @@ internal sealed class UserPermissions(HttpCaller? caller)
     /// <exception cref="RejectedException">The user may not do that with the topic any more.</exception>
     public void Reauthorize(Operation operation, string topic)
     {
-        if (caller?.WouldAllow(operation, Resource.Topic(topic)) == false || !MaySee(topic))
+        var isAllowed = caller is null || caller.WouldAllow(operation, Resource.Topic(topic));
+        if (!isAllowed || !MaySee(topic))
         {
             Require(operation, topic);
         }
@@ -145,8 +168,15 @@ internal sealed class UserPermissions(HttpCaller? caller)
     /// <exception cref="RejectedException">The user may not create the topic.</exception>
     public void RequireCreation(string topic)
     {
+        if (caller is null)
+        {
+            return;
+        }
+
         // As at the brokers, Create on the cluster allows creating any topic.
-        if (caller?.May(Operation.Create, caller.WouldAllow(Operation.Create, Resource.Cluster) ? Resource.Cluster : Resource.Topic(topic)) == false)
+        var mayCreateAnyTopic = caller.WouldAllow(Operation.Create, Resource.Cluster);
+        var resource = mayCreateAnyTopic ? Resource.Cluster : Resource.Topic(topic);
+        if (!caller.May(Operation.Create, resource))
         {
             throw Denied(Operation.Create, topic);
         }
@@ -155,7 +185,7 @@ internal sealed class UserPermissions(HttpCaller? caller)
     /// <exception cref="RejectedException">The user may not do that with the cluster.</exception>
     public void RequireCluster(Operation operation)
     {
-        if (caller?.May(operation, Resource.Cluster) == false)
+        if (caller is not null && !caller.May(operation, Resource.Cluster))
         {
             throw new RejectedException(
                 HttpAccess.Forbidden, $"{caller.Principal} is denied the operation {operation} on the cluster, which this needs.");
@@ -163,18 +193,27 @@ internal sealed class UserPermissions(HttpCaller? caller)
     }
 
     /// <summary>Whether the user may know that there is such a topic.</summary>
-    public bool MaySee(string topic) => caller?.WouldAllow(Operation.Describe, Resource.Topic(topic)) != false;
+    public bool MaySee(string topic) => caller is null || caller.WouldAllow(Operation.Describe, Resource.Topic(topic));
 
     /// <summary>A persistent query is visible if its sink is. A push query has no sink, and is visible if all its sources are.</summary>
     public bool MaySee(Plan query) => query.Sink.Topic.Length > 0 ? MaySee(query.Sink.Topic) : MaySeeSources(query);
 
     /// <summary>The streams, tables and queries that the user may know of. A statement that reads any other source is left empty.</summary>
-    public Catalog SeenOf(Catalog catalog) => caller is null ? catalog : catalog with
+    public Catalog SeenOf(Catalog catalog)
     {
-        Sources = catalog.Sources.Values.Where(source => MaySee(source.Topic))
-            .ToDictionary(source => source.Name, source => MaySeeOrigin(source, catalog) ? source : WithoutText(source)),
-        Queries = [.. catalog.Queries.Where(MaySee).Select(SeenOf)],
-    };
+        if (caller is null)
+        {
+            return catalog;
+        }
+
+        var sources = new Dictionary<string, Source>();
+        foreach (var source in catalog.Sources.Values.Where(source => MaySee(source.Topic)))
+        {
+            sources.Add(source.Name, MaySeeOrigin(source, catalog) ? source : WithoutText(source));
+        }
+
+        return catalog with { Sources = sources, Queries = [.. catalog.Queries.Where(MaySee).Select(SeenOf)] };
+    }
 
     public bool MaySeeSources(Plan query) => query.Sources.All(source => MaySee(source.Topic));
 
@@ -182,26 +221,55 @@ internal sealed class UserPermissions(HttpCaller? caller)
     public Catalog ForLookups(Catalog catalog) => catalog with { MaySuggest = source => MaySee(source.Topic) };
 
     /// <summary>A message that lists streams, tables or queries, without those that the user may not know of.</summary>
-    public string Conceal(string message, Catalog catalog) =>
-        catalog.Sources.Values.Where(source => !MaySee(source.Topic)).Select(source => source.Name)
-            .Concat(catalog.Queries.Where(query => !MaySee(query)).Select(query => query.Id))
-            .Where(name => message.Contains(name, StringComparison.Ordinal))
-            .OrderByDescending(name => name.Length)
-            .Aggregate(message, (text, name) => Regex.Replace(text, $@"(?<=[\[ ]){Regex.Escape(name)}(?=[\],.]| ->)", "(hidden)"));
+    public string Conceal(string message, Catalog catalog)
+    {
+        var hiddenSources = catalog.Sources.Values.Where(source => !MaySee(source.Topic)).Select(source => source.Name);
+        var hiddenQueries = catalog.Queries.Where(query => !MaySee(query)).Select(query => query.Id);
+        var mentionedNames = hiddenSources.Concat(hiddenQueries)
+            .Where(name => message.Contains(name, StringComparison.Ordinal));
+        var text = message;
+        foreach (var name in mentionedNames.OrderByDescending(name => name.Length))
+        {
+            // Matches the name only as an item of a list, such as "[A, B]" or "A -> B,".
+            text = Regex.Replace(text, $@"(?<=[\[ ]){Regex.Escape(name)}(?=[\],.]| ->)", "(hidden)");
+        }
+
+        return text;
+    }
 
     private static Source WithoutText(Source source) => source with { Text = "", View = source.View is { } view ? view with { Text = "" } : null };
 
-    private Plan SeenOf(Plan query) =>
-        MaySeeSources(query) ? query : query with { Text = "", Sources = [.. query.Sources.Where(source => MaySee(source.Topic))] };
+    private Plan SeenOf(Plan query)
+    {
+        if (MaySeeSources(query))
+        {
+            return query;
+        }
 
-    private bool MaySeeOrigin(Source source, Catalog catalog) =>
-        (catalog.MadeOf.GetValueOrDefault(source.Name) ?? []).All(name => catalog.Sources.TryGetValue(name, out var input) && MaySee(input.Topic));
+        return query with { Text = "", Sources = [.. query.Sources.Where(source => MaySee(source.Topic))] };
+    }
+
+    private bool MaySeeOrigin(Source source, Catalog catalog)
+    {
+        var inputNames = catalog.MadeOf.GetValueOrDefault(source.Name) ?? [];
+        return inputNames.All(name => catalog.Sources.TryGetValue(name, out var input) && MaySee(input.Topic));
+    }
 
     /// <summary>Kafka's clients need Describe too. Only a rule that denies it makes a difference here.</summary>
-    private Operation? FindDenied(Operation operation, string topic) =>
-        caller?.May(operation, Resource.Topic(topic)) == false ? operation
-        : caller?.May(Operation.Describe, Resource.Topic(topic)) == false ? Operation.Describe
-        : null;
+    private Operation? FindDenied(Operation operation, string topic)
+    {
+        if (caller is null)
+        {
+            return null;
+        }
+
+        if (!caller.May(operation, Resource.Topic(topic)))
+        {
+            return operation;
+        }
+
+        return caller.May(Operation.Describe, Resource.Topic(topic)) ? null : Operation.Describe;
+    }
 
     private static Source? SinkOf(string query, Catalog catalog) => catalog.Queries.FirstOrDefault(plan => plan.Id == query)?.Sink;
 
@@ -215,12 +283,17 @@ internal sealed class UserPermissions(HttpCaller? caller)
     /// <param name="source">Null if the source does not exist; the statement's own checks report that.</param>
     private void CheckChange(Source? source, string? shownAs = null)
     {
-        if (source is not null && caller?.WouldAllow(Operation.Alter, Resource.Cluster) == true)
+        if (source is null)
+        {
+            return;
+        }
+
+        if (caller is not null && caller.WouldAllow(Operation.Alter, Resource.Cluster))
         {
             // Check again, so that the audit log records the access.
             RequireCluster(Operation.Alter);
         }
-        else if (source is not null)
+        else
         {
             Require(Operation.Write, source, shownAs);
         }

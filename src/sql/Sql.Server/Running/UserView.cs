@@ -16,22 +16,49 @@ internal sealed class UserView(IQueryView queries, ITopicView topics, UserPermis
     public QueryStatus? StatusOf(string query)
     {
         var status = queries.StatusOf(query);
-        return status is null || catalog.Queries.All(plan => plan.Id != query || rights.MaySeeSources(plan)) ? status : status with
+        if (status is null)
         {
-            Errors = [.. status.Errors.Select(error => error with { ErrorMessage = HiddenCause })],
-            Dropped = status.Dropped?.Last is { } last ? status.Dropped with { Last = new(HiddenCause, Timestamp: last.Timestamp) } : status.Dropped,
-        };
+            return null;
+        }
+
+        var hasHiddenSources = catalog.Queries.Any(plan => plan.Id == query && !rights.MaySeeSources(plan));
+        if (!hasHiddenSources)
+        {
+            return status;
+        }
+
+        var dropped = status.Dropped;
+        if (dropped?.Last is { } last)
+        {
+            dropped = dropped with { Last = new(HiddenCause, Timestamp: last.Timestamp) };
+        }
+
+        var errors = status.Errors.Select(error => error with { ErrorMessage = HiddenCause });
+        return status with { Errors = [.. errors], Dropped = dropped };
     }
 
-    public async Task<ILookup<string, HostStatistic>> CountRecordsAsync(CancellationToken cancellation) =>
-        (await queries.CountRecordsAsync(cancellation)).Where(topic => rights.MaySee(topic.Key))
-            .SelectMany(topic => topic, (topic, count) => (topic.Key, count)).ToLookup(entry => entry.Key, entry => entry.count);
+    public async Task<ILookup<string, HostStatistic>> CountRecordsAsync(CancellationToken cancellation)
+    {
+        var statisticsByTopic = await queries.CountRecordsAsync(cancellation);
+        var visibleEntries =
+            from topic in statisticsByTopic
+            where rights.MaySee(topic.Key)
+            from statistic in topic
+            select (Topic: topic.Key, Statistic: statistic);
+        return visibleEntries.ToLookup(entry => entry.Topic, entry => entry.Statistic);
+    }
 
-    public async Task<IReadOnlyList<TaskMetadata>> TasksOfAsync(string query, CancellationToken cancellation) =>
-    [
-        .. (await queries.TasksOfAsync(query, cancellation))
-            .Select(task => task with { TopicOffsets = [.. task.TopicOffsets.Where(offset => rights.MaySee(offset.TopicPartitionEntity.Topic))] }),
-    ];
+    public async Task<IReadOnlyList<TaskMetadata>> TasksOfAsync(string query, CancellationToken cancellation)
+    {
+        var tasks = new List<TaskMetadata>();
+        foreach (var task in await queries.TasksOfAsync(query, cancellation))
+        {
+            var visibleOffsets = task.TopicOffsets.Where(offset => rights.MaySee(offset.TopicPartitionEntity.Topic));
+            tasks.Add(task with { TopicOffsets = [.. visibleOffsets] });
+        }
+
+        return tasks;
+    }
 
     public async Task<IReadOnlyList<TopicView>> ListAsync(CancellationToken cancellation) =>
         [.. (await topics.ListAsync(cancellation)).Where(topic => rights.MaySee(topic.Name))];

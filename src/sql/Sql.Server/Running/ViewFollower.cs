@@ -16,7 +16,10 @@ internal sealed class ViewFollower(MilenaClient client, Source view, ConsumerOpt
     private readonly RowFormat _keys = view.CreateKeyFormat();
     private readonly RowFormat _values = view.CreateValueFormat();
 
-    /// <summary>The rows, until the end of the topic is reached. Without key columns they stay, because a deletion names no row.</summary>
+    /// <summary>
+    /// The current rows, collected until the end of the topic is reached. A view without key columns keeps them
+    /// afterwards, because its tombstones do not contain the values of the deleted row.
+    /// </summary>
     private readonly Dictionary<SqlKey, byte[]> _rows = [];
 
     /// <param name="ranges">The records that exist.</param>
@@ -37,7 +40,7 @@ internal sealed class ViewFollower(MilenaClient client, Source view, ConsumerOpt
         var hasKeys = view.Keys.Count > 0;
         foreach (var (key, value) in _rows)
         {
-            yield return RowOf((byte[])key.Values[0]!, value, 1);
+            yield return RowOf((byte[])key.Values[0]!, value, copies: 1);
         }
 
         if (hasKeys)
@@ -51,14 +54,23 @@ internal sealed class ViewFollower(MilenaClient client, Source view, ConsumerOpt
         {
             foreach (var record in await consumer.NextBatchAsync(cancellation))
             {
-                if (!hasKeys && Replace(record.Key ?? [], record.Value) is { } old)
+                var key = record.Key ?? [];
+                if (hasKeys)
                 {
-                    yield return RowOf([], old, -1);
+                    yield return RowOf(key, record.Value, copies: 1);
+                    continue;
                 }
 
-                if (hasKeys || record.Value is not null)
+                // Without key columns, a change retracts the old row and adds the new one.
+                var oldValue = Replace(key, record.Value);
+                if (oldValue is not null)
                 {
-                    yield return RowOf(record.Key ?? [], record.Value, 1);
+                    yield return RowOf([], oldValue, copies: -1);
+                }
+
+                if (record.Value is not null)
+                {
+                    yield return RowOf(key, record.Value, copies: 1);
                 }
             }
         }
@@ -85,7 +97,8 @@ internal sealed class ViewFollower(MilenaClient client, Source view, ConsumerOpt
         try
         {
             var values = value is null ? new object?[view.Values.Count] : _values.Read(value);
-            return new ResultRow(view.Keys.Count > 0 ? [.. _keys.Read(key), .. values] : [.. values, copies], IsGone: value is null);
+            object?[] columns = view.Keys.Count > 0 ? [.. _keys.Read(key), .. values] : [.. values, copies];
+            return new ResultRow(columns, IsGone: value is null);
         }
         catch (Exception e) when (e is FormatException or JsonException)
         {

@@ -17,68 +17,96 @@ internal sealed class ViewRefresh(MilenaClient client, Engine engine, ClusterHos
     /// <exception cref="SqlException">There is no such view, or one of the queries does not run.</exception>
     public Task WaitAsync(string name, CancellationToken cancellation) => WaitAsync(Running(name, name), name, cancellation);
 
-    private async Task WaitAsync(Plan plan, string asked, CancellationToken cancellation)
+    private async Task WaitAsync(Plan plan, string requestedView, CancellationToken cancellation)
     {
-        foreach (var source in plan.Sources.Where(source => source.IsMaintained && _done.Add(source.Name)))
+        foreach (var source in plan.Sources.Where(source => source.IsMaintained))
         {
-            await WaitAsync(Running(source.Name, asked), asked, cancellation);
+            if (_done.Add(source.Name))
+            {
+                await WaitAsync(Running(source.Name, requestedView), requestedView, cancellation);
+            }
         }
 
         var group = host.GroupOf(plan);
-        await WaitForAsync(await _topics.RangesOfAsync(plan.Sources.Select(source => source.Topic).Distinct(), isStable: true, cancellation));
+        var sourceTopics = plan.Sources.Select(source => source.Topic).Distinct();
+        var sourceRanges = await _topics.RangesOfAsync(sourceTopics, isStable: true, cancellation);
+        await WaitUntilProcessedAsync(plan, sourceRanges, requestedView, cancellation);
 
         // Each round moves the results through at least one more repartition topic.
-        var inner = plan.Topology.InternalTopics.Keys.Select(topic => $"{group}-{topic}").ToList();
-        for (var round = 0; round < inner.Count && plan.Sources.Count > 0; round++)
+        var internalTopics = plan.Topology.InternalTopics.Keys.Select(topic => $"{group}-{topic}").ToList();
+        for (var round = 0; round < internalTopics.Count && plan.Sources.Count > 0; round++)
         {
-            await WaitForAsync(await _topics.RangesOfAsync(inner, isStable: false, cancellation));
+            var ranges = await _topics.RangesOfAsync(internalTopics, isStable: false, cancellation);
+            await WaitUntilProcessedAsync(plan, ranges, requestedView, cancellation);
         }
 
         // The offsets of a transaction may be visible before its records.
-        var written = await _topics.RangesOfAsync([plan.Sink.Topic], isStable: false, cancellation);
-        while ((await _topics.RangesOfAsync([plan.Sink.Topic], isStable: true, cancellation))
-            .Any(range => range.Value.End < written.GetValueOrDefault(range.Key).End))
-        {
-            await Task.Delay(PollInterval, cancellation);
-        }
+        await WaitForOpenTransactionsAsync(plan.Sink.Topic, cancellation);
+    }
 
-        async Task WaitForAsync(Dictionary<TopicPartition, (long From, long End)> ranges)
+    /// <summary>Waits until the query's committed offsets have passed all records in the ranges.</summary>
+    private async Task WaitUntilProcessedAsync(
+        Plan plan,
+        Dictionary<TopicPartition, (long From, long End)> ranges,
+        string requestedView,
+        CancellationToken cancellation)
+    {
+        var group = host.GroupOf(plan);
+        while (true)
         {
-            while (true)
+            var committed = await client.Admin.ListGroupOffsetsAsync(group, cancellation);
+            var unread = new Dictionary<TopicPartition, (long From, long End)>();
+            foreach (var (partition, range) in ranges)
             {
-                var committed = await client.Admin.ListGroupOffsetsAsync(group, cancellation);
-                var unread = ranges.ToDictionary(
-                    range => range.Key,
-                    range => (Math.Max(range.Value.From, committed.TryGetValue(range.Key, out var at) ? at.Offset : 0), range.Value.End));
-                // Without offsets the query has not run yet, and lacks its internal topics and such rows as a count of 0.
-                if ((ranges.Count == 0 || committed.Count > 0) && !await _topics.HasRecordsAsync(unread, cancellation))
-                {
-                    return;
-                }
-
-                if (Running(plan.Sink.Name, asked).Id != plan.Id)
-                {
-                    throw new SqlException($"{asked} was dropped meanwhile.");
-                }
-
-                await Task.Delay(PollInterval, cancellation);
+                var committedOffset = committed.TryGetValue(partition, out var position) ? position.Offset : 0;
+                unread[partition] = (Math.Max(range.From, committedOffset), range.End);
             }
+
+            // Without offsets the query has not run yet, and lacks its internal topics and such rows as a count of 0.
+            var hasRun = ranges.Count == 0 || committed.Count > 0;
+            if (hasRun && !await _topics.HasRecordsAsync(unread, cancellation))
+            {
+                return;
+            }
+
+            if (Running(plan.Sink.Name, requestedView).Id != plan.Id)
+            {
+                throw new SqlException($"{requestedView} was dropped meanwhile.");
+            }
+
+            await Task.Delay(PollInterval, cancellation);
         }
     }
 
-    /// <param name="asked">The view that the user has named, and may know of.</param>
-    private Plan Running(string name, string asked)
+    /// <summary>Waits until the last stable offsets of a topic have reached its current end offsets.</summary>
+    private async Task WaitForOpenTransactionsAsync(string topic, CancellationToken cancellation)
     {
-        if (name != asked && !engine.Queries.Any(query => query.Sink.Name == name))
+        var written = await _topics.RangesOfAsync([topic], isStable: false, cancellation);
+        while (true)
         {
-            throw new SqlException($"{asked} reads a view whose query was terminated.");
+            var stable = await _topics.RangesOfAsync([topic], isStable: true, cancellation);
+            if (stable.All(range => range.Value.End >= written.GetValueOrDefault(range.Key).End))
+            {
+                return;
+            }
+
+            await Task.Delay(PollInterval, cancellation);
+        }
+    }
+
+    /// <param name="requestedView">The view that the user has named, and may know of.</param>
+    private Plan Running(string name, string requestedView)
+    {
+        if (name != requestedView && !engine.Queries.Any(query => query.Sink.Name == name))
+        {
+            throw new SqlException($"{requestedView} reads a view whose query was terminated.");
         }
 
         var plan = engine.FindView(name);
-        var state = plan.IsPaused ? "is paused" : host.Queries.GetValueOrDefault(plan.Id) is { HasFailed: true } ? "has failed" : null;
-        var subject = name == asked ? $"The query {plan.Id}" : $"The query of a view that {asked} reads";
-        if (state is not null)
+        if (plan.IsPaused || host.Queries.GetValueOrDefault(plan.Id) is { HasFailed: true })
         {
+            var state = plan.IsPaused ? "is paused" : "has failed";
+            var subject = name == requestedView ? $"The query {plan.Id}" : $"The query of a view that {requestedView} reads";
             throw new SqlException($"{subject} {state}. SHOW QUERIES EXTENDED has the details.");
         }
 

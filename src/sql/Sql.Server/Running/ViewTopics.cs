@@ -16,7 +16,7 @@ internal sealed class ViewTopics(MilenaClient client)
     /// <exception cref="SqlException">It has records, or would lose rows.</exception>
     public async Task CheckUnusedAsync(AddQuery query, CancellationToken cancellation)
     {
-        if (query.AdoptedSettings is not { } wanted)
+        if (query.AdoptedSettings is not { } requiredSettings)
         {
             return;
         }
@@ -28,10 +28,14 @@ internal sealed class ViewTopics(MilenaClient client)
         }
 
         var found = await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation);
-        if (wanted.FirstOrDefault(setting => found.GetValueOrDefault(setting.Key)?.Value != setting.Value) is ({ } name, var value))
+        foreach (var (name, value) in requiredSettings)
         {
-            throw new SqlException(
-                $"The topic {topic} exists, and {query.Sink.Name} needs {name}={value} for it. Set that, or name another KAFKA_TOPIC.");
+            if (found.GetValueOrDefault(name)?.Value != value)
+            {
+                throw new SqlException(
+                    $"The topic {topic} exists, and {query.Sink.Name} needs {name}={value} for it. "
+                        + "Set that, or name another KAFKA_TOPIC.");
+            }
         }
     }
 
@@ -55,7 +59,8 @@ internal sealed class ViewTopics(MilenaClient client)
             begins[topic] = new TopicStart([.. starts.OrderBy(start => start.Key).Select(start => start.Value.Offset ?? 0)], description.Id);
         }
 
-        return query with { Begins = begins, View = query.View with { TopicId = await FindIdAsync(query.Sink.Topic, cancellation) } };
+        var sinkTopicId = await FindIdAsync(query.Sink.Topic, cancellation);
+        return query with { Begins = begins, View = query.View with { TopicId = sinkTopicId } };
     }
 
     /// <summary>Called before each start of a query.</summary>
@@ -72,17 +77,18 @@ internal sealed class ViewTopics(MilenaClient client)
     /// <remarks>Offsets alone do not show that: they also count transaction markers and aborted records.</remarks>
     public async Task<bool> HasRecordsAsync(IReadOnlyDictionary<TopicPartition, (long From, long End)> ranges, CancellationToken cancellation)
     {
-        var left = ranges.Where(range => range.Value.From < range.Value.End).ToDictionary();
-        if (left.Count == 0)
+        var nonEmptyRanges = ranges.Where(range => range.Value.From < range.Value.End).ToDictionary();
+        if (nonEmptyRanges.Count == 0)
         {
             return false;
         }
 
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, QueryOptions.Reading with { OffsetReset = OffsetReset.Earliest });
-        consumer.Assign(left.ToDictionary(range => range.Key, range => range.Value.From));
-        while (left.Any(range => !(consumer.Position(range.Key) >= range.Value.End)))
+        consumer.Assign(nonEmptyRanges.ToDictionary(range => range.Key, range => range.Value.From));
+        while (!nonEmptyRanges.All(range => consumer.Position(range.Key) is { } position && position >= range.Value.End))
         {
-            if ((await consumer.PollAsync(cancellation)).Any(record => record.Offset < left[record.TopicPartition].End))
+            var records = await consumer.PollAsync(cancellation);
+            if (records.Any(record => record.Offset < nonEmptyRanges[record.TopicPartition].End))
             {
                 return true;
             }
@@ -131,7 +137,9 @@ internal sealed class ViewTopics(MilenaClient client)
     private async Task<string?> FindLossAsync(Plan plan, string group, CancellationToken cancellation)
     {
         // A backup and a mirror copy rows, state and offsets at different moments.
-        if (await FindIdAsync(plan.Sink.Topic, cancellation) is not { } id || (plan.View!.TopicId ?? id) != id)
+        var sinkId = await FindIdAsync(plan.Sink.Topic, cancellation);
+        var isSinkReplaced = plan.View!.TopicId is { } savedSinkId && savedSinkId != sinkId;
+        if (sinkId is null || isSinkReplaced)
         {
             return $"its topic {plan.Sink.Topic} was deleted, or is a copy from a backup or a mirror";
         }
@@ -146,22 +154,35 @@ internal sealed class ViewTopics(MilenaClient client)
             throw failure;
         }
 
-        if (sources.Find(IsNew) is { } source)
+        if (sources.Find(WasRecreated) is { } source)
         {
             return $"the topic {source}, which it reads, was deleted and created again";
         }
 
         if (committed.Count > 0)
         {
-            return changelogs.Find(found.Errors.ContainsKey) is { } changelog ? $"the topic {changelog} with its state is deleted" : null;
+            var lostChangelog = changelogs.Find(found.Errors.ContainsKey);
+            return lostChangelog is null ? null : $"the topic {lostChangelog} with its state is deleted";
         }
 
-        // Another node may be committing the first rows and offsets right now.
-        return sources.Count > 0 && await HasRecordsAsync(plan.Sink.Topic, cancellation)
-            && (await client.Admin.ListGroupOffsetsAsync([group], requireStable: true, cancellation))[group].Count == 0
-            ? $"its topic has rows, but the group {group} has no offsets, which were deleted or have expired"
-            : null;
+        if (sources.Count == 0 || !await HasRecordsAsync(plan.Sink.Topic, cancellation))
+        {
+            return null;
+        }
 
-        bool IsNew(string topic) => found.Values.TryGetValue(topic, out var now) && (plan.Begins?.GetValueOrDefault(topic)?.Id ?? now.Id) != now.Id;
+        // Read the offsets again: another node may be committing the first rows and offsets right now.
+        var stableOffsets = await client.Admin.ListGroupOffsetsAsync([group], requireStable: true, cancellation);
+        if (stableOffsets[group].Count > 0)
+        {
+            return null;
+        }
+
+        return $"its topic has rows, but the group {group} has no offsets, which were deleted or have expired";
+
+        bool WasRecreated(string topic)
+        {
+            var savedId = plan.Begins?.GetValueOrDefault(topic)?.Id;
+            return savedId is not null && found.Values.TryGetValue(topic, out var current) && current.Id != savedId;
+        }
     }
 }
