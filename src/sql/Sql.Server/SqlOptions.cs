@@ -119,7 +119,12 @@ public sealed record SqlOptions
     /// The name is the same as in ksqlDB, so that a query that was taken over continues at its committed offsets. If such a query has state, it
     /// starts over in another group: ksqlDB's state has a different encoding, and would be missing.
     /// </remarks>
-    internal string GroupOf(Plan plan) => $"{GroupBefore(plan)}{(plan is { Begins: null, Topology.Stores.Count: > 0 } ? "_anew" : "")}";
+    internal string GroupOf(Plan plan)
+    {
+        var isStatefulTakeover = plan is { Begins: null, Topology.Stores.Count: > 0 };
+        var suffix = isStatefulTakeover ? "_anew" : "";
+        return GroupBefore(plan) + suffix;
+    }
 
     /// <summary>The group that ksqlDB used for the query, if the query was taken over.</summary>
     internal string GroupBefore(Plan plan) => $"_confluent-ksql-{ServiceId}query_{plan.Group}";
@@ -133,20 +138,20 @@ public sealed record SqlOptions
     public static SqlOptions Of(IReadOnlyDictionary<string, string> settings)
     {
         var defaults = new SqlOptions();
+        var isColumnCacheOff = settings.GetValueOrDefault(KnownSettings.ColumnCache) == "0";
         var options = new SqlOptions
         {
             ServiceId = settings.GetValueOrDefault("ksql.service.id") ?? defaults.ServiceId,
-            ResponseTimeout = Time("ksql.server.command.response.timeout.ms", defaults.ResponseTimeout),
-            MinRetryBackoff = Time("ksql.query.retry.backoff.initial.ms", defaults.MinRetryBackoff),
-            MaxRetryBackoff = Time("ksql.query.retry.backoff.max.ms", defaults.MaxRetryBackoff),
-            InternalReplicas = (int?)Number("ksql.internal.topic.replicas"),
-            MaxReaders = (int?)Number("ksql.max.push.queries") ?? defaults.MaxReaders,
-            MaxColumnCacheBytes = settings.GetValueOrDefault(KnownSettings.ColumnCache) == "0" ? 0 : Number(KnownSettings.ColumnCache),
-            ConnectUrl = Url("ksql.connect.url") ?? defaults.ConnectUrl,
-            ConnectTimeout = Time("ksql.connect.request.timeout.ms", defaults.ConnectTimeout),
-            AdvertisedAddress = Url("ksql.advertised.listener"),
-            QueriesFile = settings.GetValueOrDefault("ksql.queries.file") is not { } file ? null
-                : File.Exists(file) ? file : throw new FormatException($"'{file}' is no value for ksql.queries.file: there is no such file."),
+            ResponseTimeout = ReadDuration("ksql.server.command.response.timeout.ms", defaults.ResponseTimeout),
+            MinRetryBackoff = ReadDuration("ksql.query.retry.backoff.initial.ms", defaults.MinRetryBackoff),
+            MaxRetryBackoff = ReadDuration("ksql.query.retry.backoff.max.ms", defaults.MaxRetryBackoff),
+            InternalReplicas = (int?)ReadPositiveNumber("ksql.internal.topic.replicas"),
+            MaxReaders = (int?)ReadPositiveNumber("ksql.max.push.queries") ?? defaults.MaxReaders,
+            MaxColumnCacheBytes = isColumnCacheOff ? 0 : ReadPositiveNumber(KnownSettings.ColumnCache),
+            ConnectUrl = ReadUrl("ksql.connect.url") ?? defaults.ConnectUrl,
+            ConnectTimeout = ReadDuration("ksql.connect.request.timeout.ms", defaults.ConnectTimeout),
+            AdvertisedAddress = ReadUrl("ksql.advertised.listener"),
+            QueriesFile = ReadQueriesFilePath(),
             StateDirectory = settings.GetValueOrDefault("ksql.streams.state.dir"),
             ExtensionFolder = settings.GetValueOrDefault("ksql.extension.dir"),
             HasExtensions = !"false".Equals(settings.GetValueOrDefault("ksql.udfs.enabled"), StringComparison.OrdinalIgnoreCase),
@@ -157,14 +162,57 @@ public sealed record SqlOptions
         _ = options.ReadProcessingLog();
         return options;
 
-        Uri? Url(string name) => !settings.TryGetValue(name, out var text) ? null
-            : Uri.TryCreate(text, UriKind.Absolute, out var url) && url.Host.Length > 0 ? url
-            : throw new FormatException($"'{text}' is no value for {name}: it takes a URL such as http://localhost:8083.");
-        // Timers and HTTP clients refuse a timeout of more than 24 days.
-        TimeSpan Time(string name, TimeSpan usual) => Number(name) is { } ms ? TimeSpan.FromMilliseconds(Math.Min(ms, int.MaxValue)) : usual;
-        long? Number(string name) => !settings.TryGetValue(name, out var text) ? null
-            : long.TryParse(text, System.Globalization.CultureInfo.InvariantCulture, out var number) && number > 0 ? number
-            : throw new FormatException($"'{text}' is no value for {name}: it takes a whole number above 0.");
+        string? ReadQueriesFilePath()
+        {
+            var file = settings.GetValueOrDefault("ksql.queries.file");
+            if (file is not null && !File.Exists(file))
+            {
+                throw new FormatException($"'{file}' is no value for ksql.queries.file: there is no such file.");
+            }
+
+            return file;
+        }
+
+        Uri? ReadUrl(string name)
+        {
+            if (!settings.TryGetValue(name, out var text))
+            {
+                return null;
+            }
+
+            if (!Uri.TryCreate(text, UriKind.Absolute, out var url) || url.Host.Length == 0)
+            {
+                throw new FormatException($"'{text}' is no value for {name}: it takes a URL such as http://localhost:8083.");
+            }
+
+            return url;
+        }
+
+        TimeSpan ReadDuration(string name, TimeSpan defaultValue)
+        {
+            if (ReadPositiveNumber(name) is not { } ms)
+            {
+                return defaultValue;
+            }
+
+            // Timers and HTTP clients refuse a timeout of more than 24 days.
+            return TimeSpan.FromMilliseconds(Math.Min(ms, int.MaxValue));
+        }
+
+        long? ReadPositiveNumber(string name)
+        {
+            if (!settings.TryGetValue(name, out var text))
+            {
+                return null;
+            }
+
+            if (!long.TryParse(text, System.Globalization.CultureInfo.InvariantCulture, out var number) || number <= 0)
+            {
+                throw new FormatException($"'{text}' is no value for {name}: it takes a whole number above 0.");
+            }
+
+            return number;
+        }
     }
 
     /// <summary>Secrets, and the addresses of other services, which only this node needs.</summary>

@@ -40,7 +40,11 @@ public sealed class SqlServer : IAsyncDisposable
         IPEndPoint listen, SqlOptions? options = null, ILoggerFactory? logs = null, HttpSecurity? security = null)
     {
         options ??= new SqlOptions();
-        options = security?.Logins is null ? options : options with { NodeSecret = Convert.ToHexString(RandomNumberGenerator.GetBytes(32)) };
+        if (security?.Logins is not null)
+        {
+            options = options with { NodeSecret = Convert.ToHexString(RandomNumberGenerator.GetBytes(32)) };
+        }
+
         var server = new SqlServer(options with { HasTls = security?.Tls is not null }, logs ?? NullLoggerFactory.Instance, security);
         var api = new HttpApi("SQL", [], routes => SqlRoutes.Map(routes, server.NodeAsync)) { HasHttp2 = true, NeedsClusterRights = true };
         server._host = await HttpHost.StartAsync(listen, api, server.Logs, security: security);
@@ -65,7 +69,8 @@ public sealed class SqlServer : IAsyncDisposable
     {
         if (_opened.Task.IsCompletedSuccessfully)
         {
-            await (await _opened.Task).Client.AbortAsync();
+            var node = await _opened.Task;
+            await node.Client.AbortAsync();
         }
     }
 
@@ -75,15 +80,23 @@ public sealed class SqlServer : IAsyncDisposable
         await Task.WhenAll(_listeners.Prepend(_host).Select(listener => listener.DisposeAsync().AsTask()));
         if (_opened.Task.IsCompletedSuccessfully)
         {
-            await (await _opened.Task).DisposeAsync();
+            var node = await _opened.Task;
+            await node.DisposeAsync();
         }
     }
 
-    /// <summary>Others reach a server that listens on all addresses of its machine by the machine's name.</summary>
-    private string AddressOf(Uri listen) => _options.AdvertisedAddress?.Authority
-        ?? (IPAddress.TryParse(listen.Host.Trim('[', ']'), out var ip) && (ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any))
-            ? $"{Environment.MachineName}:{listen.Port}"
-            : listen.Authority);
+    /// <summary>By default, a server that listens on all interfaces advertises its machine's name.</summary>
+    private string AddressOf(Uri listen)
+    {
+        if (_options.AdvertisedAddress is { } advertised)
+        {
+            return advertised.Authority;
+        }
+
+        var isWildcard = IPAddress.TryParse(listen.Host.Trim('[', ']'), out var ip)
+            && (ip.Equals(IPAddress.Any) || ip.Equals(IPAddress.IPv6Any));
+        return isWildcard ? $"{Environment.MachineName}:{listen.Port}" : listen.Authority;
+    }
 
     /// <summary>
     /// Waits for the node to be ready, up to the response timeout. A node that has just started usually reads its statements in less time.

@@ -24,15 +24,23 @@ internal sealed class Assertions(TestHost host)
             throw new SqlException($"Expected record {index + 1} of {source.Name}, and there are only {records.Count}.");
         }
 
+        var row = assert.Expected;
+        if (assert.IsGone && row.Columns.Count == 0)
+        {
+            row = row with { Columns = [.. source.Keys.Select(column => column.Name)] };
+        }
+
         // Serialize the expected row as INSERT INTO does. That does not support windows, so the window is ignored.
-        var row = assert.IsGone && assert.Expected.Columns.Count == 0
-            ? assert.Expected with { Columns = [.. source.Keys.Select(column => column.Name)] }
-            : assert.Expected;
-        var plain = source with { Window = null, IsReadOnly = false, IsMaintained = false };
-        var expected = RowInsertion.RecordOf(row, plain, engine.Settings);
+        var insertableSource = source with { Window = null, IsReadOnly = false, IsMaintained = false };
+        var expected = RowInsertion.RecordOf(row, insertableSource, engine.Settings);
         var value = assert.IsGone ? null : expected.Value;
         var record = records[index];
-        var key = record.Key is { } bytes && source.Window is { } window ? bytes[..^KeyWindow.LengthOf(window)] : record.Key;
+        var key = record.Key;
+        if (key is not null && source.Window is { } window)
+        {
+            key = key[..^KeyWindow.LengthOf(window)];
+        }
+
         if (source.IsMaintained)
         {
             // A view may write numbers in other forms than INSERT does, and a table without key columns has opaque keys.
@@ -40,20 +48,21 @@ internal sealed class Assertions(TestHost host)
             record = record with { Value = Rewritten(record.Value, source.CreateValueFormat()) };
         }
 
-        if (!AreEqual(expected.Key, key) || !AreEqual(value, record.Value) || (expected.TimestampMs ?? record.TimestampMs) != record.TimestampMs)
+        var hasExpectedTime = expected.TimestampMs is null || expected.TimestampMs == record.TimestampMs;
+        if (!AreEqual(expected.Key, key) || !AreEqual(value, record.Value) || !hasExpectedTime)
         {
             throw new SqlException(
-                $"Expected record {index + 1} of {source.Name} to be {Show(expected.Key, value, expected.TimestampMs)}, "
-                    + $"and it is {Show(key, record.Value, record.TimestampMs)}.");
+                $"Expected record {index + 1} of {source.Name} to be {FormatRecord(expected.Key, value, expected.TimestampMs)}, "
+                    + $"and it is {FormatRecord(key, record.Value, record.TimestampMs)}.");
         }
 
-        string Show(byte[]? shownKey, byte[]? shownValue, long? time) => SqlTests.Write(writer =>
+        string FormatRecord(byte[]? keyBytes, byte[]? valueBytes, long? time) => SqlTests.Write(writer =>
         {
             writer.WriteStartObject();
             writer.WritePropertyName("key");
-            TopicValues.WriteKey(writer, shownKey, plain);
+            TopicValues.WriteKey(writer, keyBytes, insertableSource);
             writer.WritePropertyName("value");
-            TopicValues.WriteValue(writer, shownValue, plain);
+            TopicValues.WriteValue(writer, valueBytes, insertableSource);
             if (time is { } ms)
             {
                 writer.WriteNumber("timestamp", ms);
@@ -68,20 +77,23 @@ internal sealed class Assertions(TestHost host)
     {
         var source = engine.Find(assert.Name);
         var properties = new SourceProperties(assert.Properties);
-        List<Column> Columns(bool isKey) =>
-            [.. assert.Columns.Where(column => column.Kind is ColumnKind.Key == isKey && column.Kind is ColumnKind.Key or ColumnKind.Value)
-                .Select(column => new Column(column.Name, column.Type))];
-        Compare("type", assert.IsTable ? "TABLE" : "STREAM", source.IsTable ? "TABLE" : "STREAM");
+        AssertEqual("type", GetTypeName(assert.IsTable), GetTypeName(source.IsTable));
         if (assert.Columns.Count > 0)
         {
-            Compare("columns", (source with { Keys = Columns(isKey: true), Values = Columns(isKey: false) }).Schema, source.Schema);
+            var expectedSource = source with { Keys = GetColumns(ColumnKind.Key), Values = GetColumns(ColumnKind.Value) };
+            AssertEqual("columns", expectedSource.Schema, source.Schema);
         }
 
-        Compare("topic", properties.Topic, source.Topic);
-        Compare("key format", properties.KeyFormat, source.KeyFormat);
-        Compare("value format", properties.ValueFormat, source.ValueFormat);
+        AssertEqual("topic", properties.Topic, source.Topic);
+        AssertEqual("key format", properties.KeyFormat, source.KeyFormat);
+        AssertEqual("value format", properties.ValueFormat, source.ValueFormat);
 
-        void Compare(string what, string? expected, string actual)
+        static string GetTypeName(bool isTable) => isTable ? "TABLE" : "STREAM";
+
+        List<Column> GetColumns(ColumnKind kind) =>
+            [.. assert.Columns.Where(column => column.Kind == kind).Select(column => new Column(column.Name, column.Type))];
+
+        void AssertEqual(string what, string? expected, string actual)
         {
             if (expected is not null && expected != actual)
             {
@@ -102,6 +114,13 @@ internal sealed class Assertions(TestHost host)
         return writer.WrittenSpan.ToArray();
     }
 
-    private static bool AreEqual(byte[]? left, byte[]? right) =>
-        left is null || right is null ? left is null && right is null : left.AsSpan().SequenceEqual(right);
+    private static bool AreEqual(byte[]? left, byte[]? right)
+    {
+        if (left is null || right is null)
+        {
+            return left is null && right is null;
+        }
+
+        return left.AsSpan().SequenceEqual(right);
+    }
 }

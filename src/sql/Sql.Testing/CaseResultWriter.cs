@@ -11,8 +11,9 @@ internal sealed class CaseResultWriter(Utf8JsonWriter writer, Engine? engine, Te
     {
         writer.WriteStartObject();
         writer.WritePropertyName("error");
-        if (error is var (statement, message))
+        if (error is not null)
         {
+            var (statement, message) = error.Value;
             writer.WriteStartObject();
             WriteNumber("statement", statement);
             writer.WriteString("message", message);

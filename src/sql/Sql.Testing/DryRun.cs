@@ -17,9 +17,9 @@ public static class DryRun
         }
 
         var engine = host.CreateEngine();
-        return [.. statements.Select(Try)];
+        return [.. statements.Select(RunAndReturnError)];
 
-        string? Try(string text)
+        string? RunAndReturnError(string text)
         {
             try
             {

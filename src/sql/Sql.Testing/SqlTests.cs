@@ -39,26 +39,13 @@ public static class SqlTests
         try
         {
             testCase = JsonSerializer.Deserialize(line, CaseFormat.Default.TestCase)!;
-            foreach (var schema in testCase.Schemas ?? [])
+            CreateSchemasAndTopics(testCase, host);
+            engine = CreateEngine(testCase, host);
+            error = Execute(testCase, engine, new Assertions(host));
+            if (error is null)
             {
-                var format = schema.Type is null ? SchemaFormat.Avro : Enum.Parse<SchemaFormat>(schema.Type, ignoreCase: true);
-                host.Schemas.Add(
-                    schema.Subject,
-                    format,
-                    schema.Schema,
-                    schema.Id,
-                    [.. (schema.References ?? []).Select(reference => new ReferencedSchema(reference.Name, reference.Schema, []))]);
+                error = Send(testCase, engine, host);
             }
-
-            foreach (var topic in testCase.Topics ?? [])
-            {
-                host.CreateTopic(topic.Name, topic.Partitions ?? 1);
-            }
-
-            var settings = (testCase.Properties ?? []).ToDictionary(property => property.Key, property => property.Value.ToString());
-            engine = host.CreateEngine(
-                settings, settings.GetValueOrDefault("ksql.extension.dir") is { } folder ? Functions.GetOrAdd(folder, Load) : null);
-            error = Execute(testCase, engine, new Assertions(host)) ?? Send(testCase, engine, host);
         }
         catch (JsonException e)
         {
@@ -71,14 +58,40 @@ public static class SqlTests
 
         try
         {
-            return Write(writer => new CaseResultWriter(writer, engine, host).Write(error, error is null ? testCase?.Requests ?? [] : []));
+            var requests = error is null ? testCase?.Requests : null;
+            return Write(writer => new CaseResultWriter(writer, engine, host).Write(error, requests ?? []));
         }
         catch (Exception e) when (IsOfTheCase(e))
         {
             // A record could not be decoded with the formats of its source.
-            using var nothing = new TestHost();
-            return Write(writer => new CaseResultWriter(writer, null, nothing).Write(error ?? (null, e.Message), []));
+            using var emptyHost = new TestHost();
+            return Write(writer => new CaseResultWriter(writer, null, emptyHost).Write(error ?? (null, e.Message), []));
         }
+    }
+
+    private static void CreateSchemasAndTopics(TestCase testCase, TestHost host)
+    {
+        foreach (var schema in testCase.Schemas ?? [])
+        {
+            var format = Enum.Parse<SchemaFormat>(schema.Type ?? nameof(SchemaFormat.Avro), ignoreCase: true);
+            var references = (schema.References ?? [])
+                .Select(reference => new ReferencedSchema(reference.Name, reference.Schema, []));
+            host.Schemas.Add(schema.Subject, format, schema.Schema, schema.Id, [.. references]);
+        }
+
+        foreach (var topic in testCase.Topics ?? [])
+        {
+            host.CreateTopic(topic.Name, topic.Partitions ?? 1);
+        }
+    }
+
+    private static Engine CreateEngine(TestCase testCase, TestHost host)
+    {
+        var properties = testCase.Properties ?? [];
+        var settings = properties.ToDictionary(property => property.Key, property => property.Value.ToString());
+        var extensionFolder = settings.GetValueOrDefault("ksql.extension.dir");
+        var functions = extensionFolder is null ? null : Functions.GetOrAdd(extensionFolder, Load);
+        return host.CreateEngine(settings, functions);
     }
 
     private static FunctionCatalog Load(string folder) => ExtensionFolder.Add(
@@ -119,7 +132,8 @@ public static class SqlTests
             {
                 foreach (var text in StatementTexts.Split(testCase.Statements[i]))
                 {
-                    Execute(engine.Parse(StatementTexts.Substitute(text, variables)).Single(), engine, variables, assertions);
+                    var statement = engine.Parse(StatementTexts.Substitute(text, variables)).Single();
+                    Execute(statement, engine, variables, assertions);
                 }
             }
             catch (Exception e) when (IsOfTheCase(e))

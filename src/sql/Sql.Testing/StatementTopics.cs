@@ -14,9 +14,9 @@ public static class StatementTopics
     {
         using var host = new TestHost();
         var engine = host.CreateEngine(settings);
-        return [.. statements.Select(TopicOf)];
+        return [.. statements.Select(FindCreatedTopic)];
 
-        string? TopicOf(string text)
+        string? FindCreatedTopic(string text)
         {
             try
             {

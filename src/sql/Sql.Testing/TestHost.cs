@@ -28,11 +28,7 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
     /// <summary>
     /// All topics, including the internal topics that queries would create on a cluster. These have as many partitions as the query's sources.
     /// </summary>
-    public IEnumerable<KeyValuePair<string, int>> Topics =>
-        _topics.Concat(
-            _queries.SelectMany(query =>
-                query.Driver.InternalTopics.Select(topic =>
-                    KeyValuePair.Create(topic, query.Plan.Sources.Max(source => PartitionsOf(source.Topic)) ?? 1))));
+    public IEnumerable<KeyValuePair<string, int>> Topics => _topics.Concat(ListInternalTopics());
 
     /// <summary>All that was written, in order.</summary>
     public IReadOnlyList<TestRecord> Records => _records;
@@ -63,8 +59,9 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
             throw ViewCreation.TopicHasRecords(plan.Sink);
         }
 
-        var driver = new TopologyTestDriver(
-            plan.Topology, DateTimeOffset.UnixEpoch, $"_confluent-ksql-{plan.Settings["ksql.service.id"] ?? "default_"}query_{plan.Id}")
+        var serviceId = plan.Settings["ksql.service.id"] ?? "default_";
+        var applicationId = $"_confluent-ksql-{serviceId}query_{plan.Id}";
+        var driver = new TopologyTestDriver(plan.Topology, DateTimeOffset.UnixEpoch, applicationId)
         {
             OnUnreadable = _ => ErrorResponse.Continue
         };
@@ -104,7 +101,8 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
     public void Write(TestRecord record)
     {
         _records.Add(record);
-        foreach (var (plan, driver) in _queries.Where(query => query.Plan.Sources.Any(source => source.Topic == record.Topic)).ToList())
+        var readers = _queries.Where(query => query.Plan.Sources.Any(source => source.Topic == record.Topic)).ToList();
+        foreach (var (plan, driver) in readers)
         {
             if (_waiting.TryGetValue(plan.Id, out var waiting))
             {
@@ -137,6 +135,18 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
 
     public void Dispose() => _queries.ForEach(query => query.Driver.Dispose());
 
+    private IEnumerable<KeyValuePair<string, int>> ListInternalTopics()
+    {
+        foreach (var (plan, driver) in _queries)
+        {
+            var partitions = plan.Sources.Max(source => PartitionsOf(source.Topic)) ?? 1;
+            foreach (var topic in driver.InternalTopics)
+            {
+                yield return KeyValuePair.Create(topic, partitions);
+            }
+        }
+    }
+
     private void Process(Plan plan, TopologyTestDriver driver, TestRecord record)
     {
         driver.Send(record.Topic, record.Key, record.Value, DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs), record.Headers);
@@ -147,9 +157,10 @@ internal sealed class TestHost : IStreamHost, ITopicReader, IDisposable
     {
         foreach (var written in driver.ReadAll<byte[], byte[]>(plan.Sink.Topic))
         {
-            Write(new TestRecord(
-                plan.Sink.Topic, written.HasKey ? written.Key : null, written.HasValue ? written.Value : null,
-                written.Timestamp.ToUnixTimeMilliseconds(), written.Headers, IsInput: false));
+            var key = written.HasKey ? written.Key : null;
+            var value = written.HasValue ? written.Value : null;
+            var timestampMs = written.Timestamp.ToUnixTimeMilliseconds();
+            Write(new TestRecord(plan.Sink.Topic, key, value, timestampMs, written.Headers, IsInput: false));
         }
     }
 }

@@ -15,15 +15,16 @@ internal sealed class TestSchemas : ISchemaRegistry
     public RegisteredSchema Add(string subject, SchemaFormat format, string text, int? id = null, IReadOnlyList<ReferencedSchema>? references = null)
     {
         var schema = ParsedSchema.Parse(format, text, references, isRegistered: true);
-        var same = _versions.Where(version => version.Schema.Format == format && version.Schema.CanonicalText == schema.CanonicalText).ToList();
-        if (id is null && same.Find(registeredSchema => registeredSchema.Subject == subject) is { } known)
+        var equalSchemas = _versions.Where(version => version.Schema.Format == format && version.Schema.CanonicalText == schema.CanonicalText).ToList();
+        if (id is null && equalSchemas.Find(registeredSchema => registeredSchema.Subject == subject) is { } known)
         {
             return known;
         }
 
-        var added = new RegisteredSchema(
-            id ?? (same.Count > 0 ? same[0].Id : _versions.Select(version => version.Id).DefaultIfEmpty().Max() + 1), null, subject,
-            _versions.Count(version => version.Subject == subject) + 1, schema);
+        var nextFreeId = _versions.Select(version => version.Id).DefaultIfEmpty().Max() + 1;
+        var schemaId = id ?? equalSchemas.FirstOrDefault()?.Id ?? nextFreeId;
+        var nextVersion = _versions.Count(version => version.Subject == subject) + 1;
+        var added = new RegisteredSchema(schemaId, null, subject, nextVersion, schema);
         _versions.Add(added);
         return added;
     }
@@ -33,7 +34,10 @@ internal sealed class TestSchemas : ISchemaRegistry
     {
         for (var i = 0; i < _versions.Count; i++)
         {
-            _versions[i] = _versions[i].Subject == subject ? _versions[i] with { Subject = null, Version = null } : _versions[i];
+            if (_versions[i].Subject == subject)
+            {
+                _versions[i] = _versions[i] with { Subject = null, Version = null };
+            }
         }
     }
 

@@ -17,14 +17,34 @@ internal static class TopicValues
             return null;
         }
 
-        var bytes = Bytes(key!.Value, source?.KeyFormat ?? "JSON", source?.Keys ?? [], source is null ? null : source.CreateKeyFormat);
-        return window is not null && source?.Window is { } clause ? new WindowedKey(bytes, window.Start, window.End).Write(clause) : bytes;
+        if (source is null)
+        {
+            return Encoding.UTF8.GetBytes(key!.Value.GetRawText());
+        }
+
+        var bytes = Bytes(key!.Value, source.KeyFormat, source.Keys, source.CreateKeyFormat);
+        if (window is null || source.Window is null)
+        {
+            return bytes;
+        }
+
+        return new WindowedKey(bytes, window.Start, window.End).Write(source.Window);
     }
 
-    public static byte[]? ValueBytes(JsonElement? value, Source? source) =>
-        IsNull(value)
-            ? null
-            : Bytes(value!.Value, source?.ValueFormat ?? "JSON", source?.Values ?? [], source is null ? null : source.CreateValueFormat);
+    public static byte[]? ValueBytes(JsonElement? value, Source? source)
+    {
+        if (IsNull(value))
+        {
+            return null;
+        }
+
+        if (source is null)
+        {
+            return Encoding.UTF8.GetBytes(value!.Value.GetRawText());
+        }
+
+        return Bytes(value!.Value, source.ValueFormat, source.Values, source.CreateValueFormat);
+    }
 
     public static WindowOfCase? WriteKey(Utf8JsonWriter writer, byte[]? key, Source source)
     {
@@ -59,9 +79,9 @@ internal static class TopicValues
 
     private static bool IsNull(JsonElement? json) => json is null or { ValueKind: JsonValueKind.Null or JsonValueKind.Undefined };
 
-    private static byte[] Bytes(JsonElement json, string format, IReadOnlyList<Column> columns, Func<RowFormat>? create)
+    private static byte[] Bytes(JsonElement json, string format, IReadOnlyList<Column> columns, Func<RowFormat> createFormat)
     {
-        if (columns.Count > 0 && create?.Invoke() is SchemaBasedFormat schemas)
+        if (columns.Count > 0 && createFormat() is SchemaBasedFormat schemas)
         {
             var data = new ArrayBufferWriter<byte>();
             schemas.WriteAsOthers(type => SqlJsonCodec.Read(json, type), data);
@@ -76,7 +96,7 @@ internal static class TopicValues
                 return Encoding.UTF8.GetBytes(json.GetRawText());
             case "KAFKA" when columns.Count == 1:
                 var writer = new ArrayBufferWriter<byte>();
-                create!().Write([SqlJsonCodec.Read(json, columns[0].Type)], writer);
+                createFormat().Write([SqlJsonCodec.Read(json, columns[0].Type)], writer);
                 return writer.WrittenSpan.ToArray();
             default:
                 return Encoding.UTF8.GetBytes(json.GetRawText());

@@ -9,43 +9,70 @@ internal static class Arithmetic
     {
         if (left.Type == SqlType.String && right.Type == SqlType.String && sign == "+")
         {
-            var guard = new CallGuard(Growth.None);
-            return new Compiled(SqlType.String, row =>
-            {
-                if (left.Evaluate(row) is not string first || right.Evaluate(row) is not string second)
-                {
-                    return null;
-                }
-
-                guard.KeepBytes(Sizes.Of(first) + Sizes.Of(second));
-                return first + second;
-            });
+            return CompileConcatenation(left, right);
         }
 
         if (left.Type is not { IsNumber: true } || right.Type is not { IsNumber: true })
         {
+            var leftType = left.Type?.ToString() ?? "NULL";
+            var rightType = right.Type?.ToString() ?? "NULL";
+            var alternative = sign == "+" ? " or two strings" : "";
             throw new SqlException(
-                $"{left.Type?.ToString() ?? "NULL"} {sign} {right.Type?.ToString() ?? "NULL"} cannot be calculated: {sign} takes two numbers"
-                    + $"{(sign == "+" ? " or two strings" : "")}. Convert an operand with CAST.");
+                $"{leftType} {sign} {rightType} cannot be calculated: {sign} takes two numbers{alternative}. "
+                    + "Convert an operand with CAST.");
         }
 
         var type = ResultOf(sign, left.Type, right.Type);
-        var (first, second) = type is DecimalType ? (AsDecimal(left), AsDecimal(right)) : (left.As(type), right.As(type));
+        var first = ConvertOperand(left, type);
+        var second = ConvertOperand(right, type);
         Func<object, object, object?> calculate = type switch
         {
-            DecimalType fit => (x, y) => Decimals.Calculate(sign, x, y, fit, isRounded),
+            DecimalType decimalType => (x, y) => Decimals.Calculate(sign, x, y, decimalType, isRounded),
             _ when type == SqlType.Double => (x, y) => Calculate(sign, (double)x, (double)y),
             _ when type == SqlType.Bigint => (x, y) => Calculate(sign, (long)x, (long)y),
             _ => (x, y) => Calculate(sign, (int)x, (int)y),
         };
-        return new Compiled(
-            type,
-            row => first.Evaluate(row) is { } x && second.Evaluate(row) is { } y ? calculate(x, y)
-                : rejectsNull ? throw new ArithmeticException($"There is no {sign} with null.")
-                : null);
+        return new Compiled(type, row =>
+        {
+            if (first.Evaluate(row) is { } x && second.Evaluate(row) is { } y)
+            {
+                return calculate(x, y);
+            }
+
+            if (rejectsNull)
+            {
+                throw new ArithmeticException($"There is no {sign} with null.");
+            }
+
+            return null;
+        });
     }
 
-    private static Compiled AsDecimal(Compiled value) => value.Type is DecimalType ? value : value.As(Casts.AsDecimal(value.Type!));
+    private static Compiled CompileConcatenation(Compiled left, Compiled right)
+    {
+        var guard = new CallGuard(Growth.None);
+        return new Compiled(SqlType.String, row =>
+        {
+            if (left.Evaluate(row) is not string first || right.Evaluate(row) is not string second)
+            {
+                return null;
+            }
+
+            guard.KeepBytes(Sizes.Of(first) + Sizes.Of(second));
+            return first + second;
+        });
+    }
+
+    /// <summary>Operands of a decimal operation keep their own precision and scale.</summary>
+    private static Compiled ConvertOperand(Compiled operand, SqlType resultType)
+    {
+        if (resultType is not DecimalType)
+        {
+            return operand.As(resultType);
+        }
+
+        return operand.Type is DecimalType ? operand : operand.As(Casts.AsDecimal(operand.Type!));
+    }
 
     private static SqlType ResultOf(string sign, SqlType left, SqlType right)
     {
@@ -84,7 +111,9 @@ internal static class Arithmetic
             "-" => left - right,
             "*" => left * right,
             // Handle -1 separately: the smallest integer has no positive counterpart, so dividing it by -1 throws.
-            "/" => right == -T.One ? -left : left / right,
-            _ => right == -T.One && T.IsInteger(left) ? T.Zero : left % right,
+            "/" when right == -T.One => -left,
+            "/" => left / right,
+            _ when right == -T.One && T.IsInteger(left) => T.Zero,
+            _ => left % right,
         };
 }

@@ -19,31 +19,45 @@ internal static class Comparisons
 
         var type = TypeFor(left.Type, right.Type);
         var isOrdered = type is not (null or ArrayType or MapType or StructType) && type != SqlType.Boolean;
-        if (type is null || (!isOrdered && sign is not ("=" or "<>" or "IS NOT DISTINCT")))
+        var isSupported = isOrdered || sign is "=" or "<>" or "IS NOT DISTINCT";
+        if (type is null || !isSupported)
         {
             throw new SqlException($"Operator {sign} cannot be used to compare {left.Type} and {right.Type}.");
         }
 
         var compare = type == SqlType.Double ? OfDoubles(sign, left.Type, right.Type) : OfValues(sign);
         // A DOUBLE beside a DECIMAL is compared by its digits, and needs no cast.
-        var (first, second) = type == SqlType.Double && (left.Type is DecimalType || right.Type is DecimalType)
-            ? (left, right)
-            : (left.As(type), right.As(type));
-        return sign == "IS NOT DISTINCT"
-            ? new Compiled(
-                SqlType.Boolean,
-                row => (first.Evaluate(row), second.Evaluate(row)) switch { (null, null) => true, ({ } x, { } y) => compare(x, y), _ => false })
-            // A comparison with null is false, for both = and <>.
-            : new Compiled(SqlType.Boolean, row => first.Evaluate(row) is { } x && second.Evaluate(row) is { } y && compare(x, y));
+        var hasDecimal = left.Type is DecimalType || right.Type is DecimalType;
+        var comparesDigits = type == SqlType.Double && hasDecimal;
+        if (!comparesDigits)
+        {
+            left = left.As(type);
+            right = right.As(type);
+        }
+
+        if (sign == "IS NOT DISTINCT")
+        {
+            return new Compiled(SqlType.Boolean, row => (left.Evaluate(row), right.Evaluate(row)) switch
+            {
+                (null, null) => true,
+                ({ } x, { } y) => compare(x, y),
+                _ => false,
+            });
+        }
+
+        // A comparison with null is false, for both = and <>.
+        return new Compiled(
+            SqlType.Boolean, row => left.Evaluate(row) is { } x && right.Evaluate(row) is { } y && compare(x, y));
     }
 
     /// <summary>Converts a string literal that is compared with a column such as ROWTIME to milliseconds.</summary>
     /// <exception cref="SqlException">The string is not a valid time.</exception>
-    public static Binary WithTimes(Binary comparison) => comparison with
+    public static Binary WithTimes(Binary comparison)
     {
-        Left = IsTime(comparison.Right) ? MsOf(comparison.Left) : comparison.Left,
-        Right = IsTime(comparison.Left) ? MsOf(comparison.Right) : comparison.Right,
-    };
+        var left = IsTime(comparison.Right) ? MsOf(comparison.Left) : comparison.Left;
+        var right = IsTime(comparison.Left) ? MsOf(comparison.Right) : comparison.Right;
+        return comparison with { Left = left, Right = right };
+    }
 
     private static bool IsTime(Expression value) => value is ColumnReference column && Times.Contains(column.Name);
 
@@ -94,9 +108,26 @@ internal static class Comparisons
     /// <summary>The type in which both operands are compared; null if they cannot be compared.</summary>
     private static SqlType? TypeFor(SqlType left, SqlType right)
     {
-        var isTime = (SqlType type) => type == SqlType.Timestamp || type == SqlType.Date || type == SqlType.Time;
-        return Casts.Common(left, right)
-            ?? (left == SqlType.String && isTime(right) ? right : right == SqlType.String && isTime(left) ? left : null)
-            ?? (left == SqlType.Date && right == SqlType.Timestamp ? right : left == SqlType.Timestamp && right == SqlType.Date ? left : null);
+        if (Casts.Common(left, right) is { } common)
+        {
+            return common;
+        }
+
+        if (CanCompareAs(left, right))
+        {
+            return right;
+        }
+
+        return CanCompareAs(right, left) ? left : null;
+    }
+
+    private static bool CanCompareAs(SqlType type, SqlType target)
+    {
+        if (type == SqlType.String)
+        {
+            return target == SqlType.Timestamp || target == SqlType.Date || target == SqlType.Time;
+        }
+
+        return type == SqlType.Date && target == SqlType.Timestamp;
     }
 }

@@ -30,12 +30,11 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         ColumnReference reference => Column(scope.Find(reference)),
         Unary { Operator: "NOT" } not => Not(not),
         Unary unary => Negative(Compile(unary.Operand)),
-        Binary { Operator: "AND" or "OR" } both => Logic(both),
+        Binary { Operator: "AND" or "OR" } logical => Logic(logical),
         Binary { Operator: "||" } texts => Call(new Call("CONCAT", [texts.Left, texts.Right])),
         Binary { Operator: "+" or "-" or "*" or "/" or "%" } arithmetic =>
             Arithmetic.Compile(arithmetic.Operator, Compile(arithmetic.Left), Compile(arithmetic.Right), isLambda, arithmetic.IsRounded),
-        Binary comparison when Comparisons.WithTimes(comparison) is var (sign, left, right) =>
-            Comparisons.Compile(sign, Compile(left), Compile(right)),
+        Binary comparison => CompileComparison(comparison),
         Between between => Compile(new Binary("AND", new Binary(">=", between.Value, between.Low), new Binary("<=", between.Value, between.High))),
         In @in => In(@in),
         Like like => LikePattern.Compile(Compile(like.Value), Compile(like.Pattern), like.Escape),
@@ -54,12 +53,18 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         _ => throw new SqlException($"{expression.GetType().Name} cannot stand here."),
     };
 
-    private Compiled Boolean(Expression expression, string place)
+    private Compiled CompileComparison(Binary comparison)
+    {
+        var (sign, left, right) = Comparisons.WithTimes(comparison);
+        return Comparisons.Compile(sign, Compile(left), Compile(right));
+    }
+
+    private Compiled Boolean(Expression expression, string clause)
     {
         var compiled = Compile(expression);
         if (compiled.Type != SqlType.Boolean)
         {
-            throw new SqlException($"{place} needs a BOOLEAN condition, and this one has the type {compiled.Type?.ToString() ?? "NULL"}.");
+            throw new SqlException($"{clause} needs a BOOLEAN condition, and this one has the type {compiled.Type?.ToString() ?? "NULL"}.");
         }
 
         return compiled;
@@ -88,18 +93,22 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         return true;
     });
 
-    private static Compiled Negative(Compiled value) => value.Type is { IsNumber: true } type
-        ? new Compiled(
-            type,
-            row => value.Evaluate(row) switch
-            {
-                null => null,
-                int number => -number,
-                long number => -number,
-                double number => -number,
-                var number => Decimals.Negate(number)
-            })
-        : throw new SqlException($"- needs a number, and not {value.Type?.ToString() ?? "NULL"}.");
+    private static Compiled Negative(Compiled value)
+    {
+        if (value.Type is not { IsNumber: true } type)
+        {
+            throw new SqlException($"- needs a number, and not {value.Type?.ToString() ?? "NULL"}.");
+        }
+
+        return new Compiled(type, row => value.Evaluate(row) switch
+        {
+            null => null,
+            int number => -number,
+            long number => -number,
+            double number => -number,
+            var number => Decimals.Negate(number),
+        });
+    }
 
     private static Compiled Field(Compiled value, string name)
     {
@@ -118,20 +127,33 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         switch (value.Type)
         {
             case ArrayType array when index.Type is { IsNumber: true }:
-                var at = index.As(SqlType.Integer);
-                return new Compiled(
-                    array.Item, row => value.Evaluate(row) is IList items && at.Evaluate(row) is int number ? ItemAt(items, number) : null);
+                return CompileArraySubscript(array, value, index.As(SqlType.Integer));
             case MapType map:
-                var key = index.As(map.Key);
-                return new Compiled(
-                    map.Value,
-                    row => value.Evaluate(row) is Dictionary<object, object?> entries && key.Evaluate(row) is { } item
-                        ? entries.GetValueOrDefault(item)
-                        : null);
+                return CompileMapSubscript(map, value, index.As(map.Key));
             default:
                 throw new SqlException($"[] needs an ARRAY and a number, or a MAP and a key, and not {value.Type} and {index.Type}.");
         }
     }
+
+    private static Compiled CompileArraySubscript(ArrayType type, Compiled array, Compiled index) => new(type.Item, row =>
+    {
+        if (array.Evaluate(row) is not IList items || index.Evaluate(row) is not int number)
+        {
+            return null;
+        }
+
+        return ItemAt(items, number);
+    });
+
+    private static Compiled CompileMapSubscript(MapType type, Compiled map, Compiled index) => new(type.Value, row =>
+    {
+        if (map.Evaluate(row) is not Dictionary<object, object?> entries || index.Evaluate(row) is not { } key)
+        {
+            return null;
+        }
+
+        return entries.GetValueOrDefault(key);
+    });
 
     /// <summary>Counts from 1, and from the end where the number is negative.</summary>
     private static object? ItemAt(IList items, int number)
@@ -149,37 +171,55 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         return new Compiled(SqlType.Boolean, row => value.Evaluate(row) is bool flag ? !flag : null);
     }
 
-    private Compiled Logic(Binary both)
+    private Compiled Logic(Binary logical)
     {
-        var left = Boolean(both.Left, both.Operator);
-        var right = Boolean(both.Right, both.Operator);
-        return both.Operator == "AND"
-            ? new Compiled(SqlType.Boolean, row => left.Evaluate(row) is true && right.Evaluate(row) is true)
-            : new Compiled(SqlType.Boolean, row => left.Evaluate(row) is true || right.Evaluate(row) is true);
+        var left = Boolean(logical.Left, logical.Operator);
+        var right = Boolean(logical.Right, logical.Operator);
+        if (logical.Operator == "AND")
+        {
+            return new Compiled(SqlType.Boolean, row => left.Evaluate(row) is true && right.Evaluate(row) is true);
+        }
+
+        return new Compiled(SqlType.Boolean, row => left.Evaluate(row) is true || right.Evaluate(row) is true);
     }
 
     private Compiled In(In @in)
     {
         var (_, values) = new OneType(Compile).Of([@in.Value, .. @in.Values]);
+        var operand = values[0];
+        var candidates = values[1..];
         if (@in.Values.Count > FewValues && @in.Values.All(value => value is Literal))
         {
-            var known = values.Skip(1).Select(value => new SqlKey([value.Evaluate([])])).ToHashSet();
-            return new Compiled(SqlType.Boolean, row => values[0].Evaluate(row) is { } value && known.Contains(new SqlKey([value])));
+            var keys = candidates.Select(candidate => new SqlKey([candidate.Evaluate([])])).ToHashSet();
+            return new Compiled(
+                SqlType.Boolean, row => operand.Evaluate(row) is { } value && keys.Contains(new SqlKey([value])));
         }
 
-        return new Compiled(
-            SqlType.Boolean, row => values[0].Evaluate(row) is { } value
-                && values.Skip(1).Any(compiled => Values.AreEqual(compiled.Evaluate(row), value)));
+        return new Compiled(SqlType.Boolean, row =>
+        {
+            var value = operand.Evaluate(row);
+            return value is not null && candidates.Exists(candidate => Values.AreEqual(candidate.Evaluate(row), value));
+        });
     }
 
     private Compiled Case(Case @case)
     {
-        var conditions =
-            @case.Cases.Select(entry => @case.Value is null ? Boolean(entry.When, "WHEN") : Compile(new Binary("=", @case.Value, entry.When)))
-            .ToList();
-        var results =
-            @case.Cases.Select(entry => Compile(entry.Then))
-                .Append(@case.Else is null ? new Compiled(null, _ => null) : Compile(@case.Else)).ToList();
+        var conditions = new List<Compiled>();
+        foreach (var branch in @case.Cases)
+        {
+            if (@case.Value is null)
+            {
+                conditions.Add(Boolean(branch.When, "WHEN"));
+            }
+            else
+            {
+                conditions.Add(Compile(new Binary("=", @case.Value, branch.When)));
+            }
+        }
+
+        // ELSE is compiled first, so an error in it is reported before one in a THEN.
+        var elseResult = @case.Else is null ? new Compiled(null, _ => null) : Compile(@case.Else);
+        var results = @case.Cases.Select(branch => Compile(branch.Then)).Append(elseResult).ToList();
         var type = CommonType(results, "CASE") ?? throw new SqlException(
             "This CASE has no type, because every result is NULL. CAST one result to the type that is meant.");
         results = [.. results.Select(result => result.As(type))];
@@ -202,10 +242,11 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         SqlType? type = null;
         foreach (var value in values)
         {
-            type = value.Type is null
-                ? type
-                : Casts.Common(type, value.Type)
+            if (value.Type is not null)
+            {
+                type = Casts.Common(type, value.Type)
                     ?? throw new SqlException($"All values of {what} need one type, and there are {type} and {value.Type}.");
+            }
         }
 
         return type;
@@ -214,12 +255,15 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
     private Compiled Array(ArrayOf array)
     {
         var (type, items) = new OneType(Compile).Of(array.Items);
+        if (items.Count == 0)
+        {
+            throw new SqlException("ARRAY[] has no item to take its type from. Give it an item.");
+        }
+
         if (type is null)
         {
             throw new SqlException(
-                items.Count == 0
-                    ? "ARRAY[] has no item to take its type from. Give it an item."
-                    : "This ARRAY has no type, because every item is NULL. CAST a NULL to the type that is meant.");
+                "This ARRAY has no type, because every item is NULL. CAST a NULL to the type that is meant.");
         }
 
         return new Compiled(new ArrayType(type), row => items.ConvertAll(item => item.Evaluate(row)));
@@ -227,17 +271,21 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
 
     private Compiled Map(MapOf map)
     {
-        var (key, keys) = new OneType(Compile).Of([.. map.Entries.Select(entry => entry.Key)]);
-        var (value, values) = new OneType(Compile).Of([.. map.Entries.Select(entry => entry.Value)]);
-        if (key is null || value is null)
+        var (keyType, keys) = new OneType(Compile).Of([.. map.Entries.Select(entry => entry.Key)]);
+        var (valueType, values) = new OneType(Compile).Of([.. map.Entries.Select(entry => entry.Value)]);
+        if (keys.Count == 0)
         {
-            throw new SqlException(
-                keys.Count == 0
-                    ? "MAP() has no entry to take its types from. Give it an entry, as in MAP('a' := 1)."
-                    : $"This MAP has no type, because every {(key is null ? "key" : "value")} is NULL. CAST a NULL to the type that is meant.");
+            throw new SqlException("MAP() has no entry to take its types from. Give it an entry, as in MAP('a' := 1).");
         }
 
-        return Map(new MapType(key, value), keys, values);
+        if (keyType is null || valueType is null)
+        {
+            var untypedPart = keyType is null ? "key" : "value";
+            throw new SqlException(
+                $"This MAP has no type, because every {untypedPart} is NULL. CAST a NULL to the type that is meant.");
+        }
+
+        return Map(new MapType(keyType, valueType), keys, values);
     }
 
     internal static Compiled Map(MapType type, List<Compiled> keys, List<Compiled> values) => new(type, row =>
@@ -245,10 +293,16 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
         var entries = new Dictionary<object, object?>();
         for (var i = 0; i < keys.Count; i++)
         {
-            // A null string key becomes the key "null", as in ksqlDB.
-            if ((keys[i].Evaluate(row) ?? (type.Key == SqlType.String ? "null" : null)) is { } name)
+            var key = keys[i].Evaluate(row);
+            if (key is null && type.Key == SqlType.String)
             {
-                entries[name] = values[i].Evaluate(row);
+                // A null string key becomes the key "null", as in ksqlDB.
+                key = "null";
+            }
+
+            if (key is not null)
+            {
+                entries[key] = values[i].Evaluate(row);
             }
         }
 
@@ -258,9 +312,9 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
     /// <exception cref="SqlException">Two fields have one name.</exception>
     internal static void CheckNames(StructOf fields)
     {
-        if (fields.Fields.GroupBy(field => field.Name).FirstOrDefault(group => group.Count() > 1) is { } twice)
+        if (fields.Fields.GroupBy(field => field.Name).FirstOrDefault(group => group.Count() > 1) is { } duplicate)
         {
-            throw new SqlException($"The STRUCT names the field {twice.Key} twice. Rename one of them.");
+            throw new SqlException($"The STRUCT names the field {duplicate.Key} twice. Rename one of them.");
         }
     }
 
@@ -268,29 +322,60 @@ internal sealed class ExpressionCompiler(Scope scope, FunctionCatalog functions,
     {
         CheckNames(fields);
         var values = fields.Fields.Select(field => (field.Name, Value: Compile(field.Value).OrNull())).ToList();
-        var type = new StructType(
-            [.. values.Select(field =>
-                (field.Name, field.Value.Type ?? throw new SqlException($"The field {field.Name} is NULL, and has no type.")))]);
+        foreach (var (name, value) in values)
+        {
+            if (value.Type is null)
+            {
+                throw new SqlException($"The field {name} is NULL, and has no type.");
+            }
+        }
+
+        var type = new StructType([.. values.Select(field => (field.Name, field.Value.Type!))]);
         return new Compiled(type, row => values.Select(field => field.Value.Evaluate(row)).ToArray());
     }
 
     private Compiled Call(Call call)
     {
-        call = call.Arguments is [Star] ? call with { Arguments = [] } : call;
-        // Compile lambdas later, because the types of their parameters follow from the other arguments.
-        var plain = call.Arguments.Select(argument =>
-            argument is Lambda ? null : argument is Parsing.Call or Parsing.Field ? Compile(argument).OrNull(argument) : Compile(argument)).ToList();
-        var types = call.Arguments.Select((argument, index) =>
-                argument is Lambda lambda ? new LambdaType([.. lambda.Parameters.Select(_ => SqlType.String)], SqlType.String) : plain[index]!.Type)
-            .ToList();
+        if (call.Arguments is [Star])
+        {
+            call = call with { Arguments = [] };
+        }
+
+        var valueArguments = call.Arguments.Select(CompileValueArgument).ToList();
+        var types = call.Arguments.Zip(valueArguments, GetArgumentType).ToList();
         var (function, parameters, result) = functions.Find(call.Name, types);
         if (call.Arguments.Any(argument => argument is Lambda))
         {
-            return new LambdaCalls(scope, functions).Compile(call, function, plain);
+            return new LambdaCalls(scope, functions).Compile(call, function, valueArguments);
         }
 
-        var arguments = plain.Select((argument, index) => parameters[index] is AnyType ? argument! : argument!.As(parameters[index])).ToArray();
+        var arguments = new Compiled[valueArguments.Count];
+        for (var i = 0; i < arguments.Length; i++)
+        {
+            var argument = valueArguments[i]!;
+            arguments[i] = parameters[i] is AnyType ? argument : argument.As(parameters[i]);
+        }
+
         return new Compiled(result, row => Invoke(function, result, arguments, row));
+    }
+
+    private Compiled? CompileValueArgument(Expression argument) => argument switch
+    {
+        // Lambdas are compiled later, because the types of their parameters follow from the other arguments.
+        Lambda => null,
+        Parsing.Call or Parsing.Field => Compile(argument).OrNull(argument),
+        _ => Compile(argument),
+    };
+
+    private static SqlType? GetArgumentType(Expression argument, Compiled? compiled)
+    {
+        if (argument is Lambda lambda)
+        {
+            // STRING is a placeholder: only the number of parameters is known yet.
+            return new LambdaType([.. lambda.Parameters.Select(_ => SqlType.String)], SqlType.String);
+        }
+
+        return compiled!.Type;
     }
 
     internal static object? Invoke(Function function, SqlType result, Compiled[] arguments, object?[] row)

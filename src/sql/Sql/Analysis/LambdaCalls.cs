@@ -8,48 +8,66 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
 {
     private const int MaxDigits = 28;
 
-    public Compiled Compile(Call call, Function function, IReadOnlyList<Compiled?> plain)
+    /// <param name="valueArguments">The compiled arguments, with null in the place of each lambda.</param>
+    public Compiled Compile(Call call, Function function, IReadOnlyList<Compiled?> valueArguments)
     {
-        var bound = new Dictionary<string, SqlType>();
-        for (var i = 0; i < plain.Count; i++)
+        var typeBindings = new Dictionary<string, SqlType>();
+        for (var i = 0; i < valueArguments.Count; i++)
         {
-            if (plain[i]?.Type is { } type)
+            if (valueArguments[i]?.Type is { } type)
             {
-                Bind(function.Signature.ParameterAt(i), type, bound);
+                Bind(function.Signature.ParameterAt(i), type, typeBindings);
             }
         }
 
-        // The result of a lambda may widen a type, which then applies to the other arguments too.
-        var given = call.Arguments.Select((argument, index) =>
-            argument is Lambda lambda ? Lambda(call.Name, lambda, (LambdaType)function.Signature.ParameterAt(index), bound) : null).ToList();
-        var arguments = given.Select((lambda, index) =>
-            lambda
-                ?? (function.Signature.ParameterAt(index) is AnyType any && bound.TryGetValue(any.Name, out var type)
-                    ? plain[index]!.As(type)
-                    : plain[index]!)).ToArray();
-        var result = Signature.Bind(function.Signature.Result, bound);
+        // Compile the lambdas first: a result may widen a type, which then applies to the other arguments too.
+        var arguments = new Compiled[call.Arguments.Count];
+        for (var i = 0; i < arguments.Length; i++)
+        {
+            if (call.Arguments[i] is Lambda lambda)
+            {
+                arguments[i] = Lambda(call.Name, lambda, (LambdaType)function.Signature.ParameterAt(i), typeBindings);
+            }
+        }
+
+        for (var i = 0; i < arguments.Length; i++)
+        {
+            if (valueArguments[i] is not { } argument)
+            {
+                continue;
+            }
+
+            if (function.Signature.ParameterAt(i) is AnyType any && typeBindings.TryGetValue(any.Name, out var boundType))
+            {
+                argument = argument.As(boundType);
+            }
+
+            arguments[i] = argument;
+        }
+
+        var result = Signature.Bind(function.Signature.Result, typeBindings);
         return new Compiled(result, row => ExpressionCompiler.Invoke(function, result, arguments, row));
     }
 
-    private static void Bind(SqlType parameter, SqlType argument, Dictionary<string, SqlType> bound)
+    private static void Bind(SqlType parameter, SqlType argument, Dictionary<string, SqlType> typeBindings)
     {
         switch (parameter, argument)
         {
             case (AnyType any, _):
-                bound[any.Name] = argument;
+                typeBindings[any.Name] = argument;
                 break;
             case (ArrayType left, ArrayType right):
-                Bind(left.Item, right.Item, bound);
+                Bind(left.Item, right.Item, typeBindings);
                 break;
             case (MapType left, MapType right):
-                Bind(left.Key, right.Key, bound);
-                Bind(left.Value, right.Value, bound);
+                Bind(left.Key, right.Key, typeBindings);
+                Bind(left.Value, right.Value, typeBindings);
                 break;
         }
     }
 
     /// <summary>Compiles a lambda. Its parameters are appended to the columns of the row.</summary>
-    private Compiled Lambda(string function, Lambda lambda, LambdaType type, Dictionary<string, SqlType> bound)
+    private Compiled Lambda(string function, Lambda lambda, LambdaType type, Dictionary<string, SqlType> typeBindings)
     {
         if (lambda.Parameters.Count != type.Parameters.Count)
         {
@@ -58,25 +76,28 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
                     + $"{string.Join(", ", lambda.Parameters)}.");
         }
 
-        var parameters = lambda.Parameters.Select((name, index) => new ScopeColumn(null, name, Signature.Bind(type.Parameters[index], bound)))
+        var parameters = lambda.Parameters.Select((name, index) => new ScopeColumn(null, name, Signature.Bind(type.Parameters[index], typeBindings)))
             .ToList();
         // Parameters hide columns of their names.
-        var columns = scope.Columns.Select(column => lambda.Parameters.Contains(column.Name) ? column with { Name = "" } : column).Concat(parameters);
-        var body = new ExpressionCompiler(new Scope([.. columns]), functions, isLambda: true).Compile(lambda.Body);
+        var outerColumns = scope.Columns
+            .Select(column => lambda.Parameters.Contains(column.Name) ? column with { Name = "" } : column);
+        var lambdaScope = new Scope([.. outerColumns, .. parameters]);
+        var body = new ExpressionCompiler(lambdaScope, functions, isLambda: true).Compile(lambda.Body);
         if (body.Type is not null)
         {
-            if (type.Result is AnyType any && !bound.TryAdd(any.Name, body.Type))
+            if (type.Result is AnyType any && !typeBindings.TryAdd(any.Name, body.Type))
             {
-                var known = bound[any.Name];
-                if (!Holds(known, body.Type))
+                var boundType = typeBindings[any.Name];
+                if (!Holds(boundType, body.Type))
                 {
-                    bound[any.Name] = Wider(known, body.Type)
+                    typeBindings[any.Name] = Wider(boundType, body.Type)
                         ?? throw new SqlException(
-                            $"The function given to {function} gives {body.Type} where it got {known}. CAST one to the type of the other.");
-                    return Lambda(function, lambda, type, bound);
+                            $"The function given to {function} gives {body.Type} where it got {boundType}. CAST one to the type of the other.");
+                    // The parameters may have the widened type too, so the body must be compiled again.
+                    return Lambda(function, lambda, type, typeBindings);
                 }
 
-                body = body.As(known);
+                body = body.As(boundType);
             }
             else if (type.Result is not AnyType && type.Result != body.Type)
             {
@@ -96,11 +117,20 @@ internal sealed class LambdaCalls(Scope scope, FunctionCatalog functions)
     };
 
     /// <summary>A wider type that holds both types. A decimal gets the maximum precision, because a sum needs more digits with each item.</summary>
-    private static SqlType? Wider(SqlType type, SqlType given) => !type.IsNumber ? null : Casts.Common(type, given) switch
+    private static SqlType? Wider(SqlType type, SqlType given)
     {
-        DecimalType { Scale: <= MaxDigits } decimals when type is not DecimalType { Precision: MaxDigits } =>
-            new DecimalType(MaxDigits, decimals.Scale),
-        DecimalType => null,
-        var common => common,
-    };
+        if (!type.IsNumber)
+        {
+            return null;
+        }
+
+        var common = Casts.Common(type, given);
+        if (common is not DecimalType commonDecimal)
+        {
+            return common;
+        }
+
+        var canWiden = commonDecimal.Scale <= MaxDigits && type is not DecimalType { Precision: MaxDigits };
+        return canWiden ? new DecimalType(MaxDigits, commonDecimal.Scale) : null;
+    }
 }

@@ -20,23 +20,25 @@ internal static class LikePattern
         }
 
         // Cache the pattern and its regex in one object: threads share the cache, and must not pair a pattern with the regex of another.
-        var last = Tuple.Create("", new Regex("^$"));
+        var cached = new ParsedPattern("", new Regex("^$"));
         var guard = new CallGuard(Growth.None);
         return new Compiled(SqlType.Boolean, row =>
         {
-            if (value.Evaluate(row) is not string text || pattern.Evaluate(row) is not string wanted)
+            if (value.Evaluate(row) is not string text || pattern.Evaluate(row) is not string like)
             {
                 return false;
             }
 
-            var known = last;
-            if (wanted != known.Item1)
+            var parsed = cached;
+            if (like != parsed.Like)
             {
-                guard.KeepBytes(((int)Growth.Usual * Sizes.Of(wanted)) + (WildcardBytes * wanted.AsSpan().CountAny('%', '_')));
-                last = known = Tuple.Create(wanted, Parse(wanted, escape));
+                var wildcardCount = like.AsSpan().CountAny('%', '_');
+                guard.KeepBytes(((int)Growth.Usual * Sizes.Of(like)) + (WildcardBytes * wildcardCount));
+                parsed = new ParsedPattern(like, Parse(like, escape));
+                cached = parsed;
             }
 
-            return known.Item2.IsMatch(text);
+            return parsed.Regex.IsMatch(text);
         });
     }
 
@@ -46,11 +48,21 @@ internal static class LikePattern
         var pattern = new StringBuilder(@"\A");
         for (var i = 0; i < like.Length; i++)
         {
+            if (like[i] == escape)
+            {
+                i++;
+                if (i == like.Length)
+                {
+                    throw new FormatException(
+                        "The last character of the LIKE pattern escapes nothing. Double it to match the character itself.");
+                }
+
+                pattern.Append(Regex.Escape(like[i].ToString()));
+                continue;
+            }
+
             pattern.Append(like[i] switch
             {
-                var sign when sign == escape => ++i < like.Length
-                    ? Regex.Escape(like[i].ToString())
-                    : throw new FormatException("The last character of the LIKE pattern escapes nothing. Double it to match the character itself."),
                 '%' => ".*",
                 // A character outside the Basic Multilingual Plane is a surrogate pair in .NET.
                 '_' => @"(?>[\uD800-\uDBFF][\uDC00-\uDFFF]|.)",
@@ -60,4 +72,6 @@ internal static class LikePattern
 
         return new Regex(pattern.Append(@"\z").ToString(), RegexOptions.Singleline | RegexOptions.CultureInvariant, Timeout);
     }
+
+    private sealed record ParsedPattern(string Like, Regex Regex);
 }

@@ -7,6 +7,8 @@ namespace Milena.Sql.Analysis;
 /// <remarks>A string literal may be converted to a number, a Boolean, a date or a time. A string column may not.</remarks>
 internal sealed class OneType(Func<Expression, Compiled> compile)
 {
+    private const int DecimalPrecision = 28;
+
     /// <summary>A value is needed for its type and for its conversion. Compiling it twice would double the work with each nested array.</summary>
     private readonly Dictionary<Expression, Compiled> _compiled = new(ReferenceEqualityComparer.Instance);
 
@@ -15,7 +17,12 @@ internal sealed class OneType(Func<Expression, Compiled> compile)
     public (SqlType? Type, List<Compiled> Values) Of(IReadOnlyList<Expression> values)
     {
         var type = Join(null, values);
-        return (type, [.. values.Select(value => type is null ? Compile(value) : Convert(value, type).OrNull())]);
+        if (type is null)
+        {
+            return (null, [.. values.Select(Compile)]);
+        }
+
+        return (type, [.. values.Select(value => Convert(value, type).OrNull())]);
     }
 
     private static SqlException Wrong(string text, SqlType type) =>
@@ -24,11 +31,26 @@ internal sealed class OneType(Func<Expression, Compiled> compile)
     private static decimal? NumberIn(string text) =>
         decimal.TryParse(text.Trim(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number : null;
 
-    private static SqlType TypeOf(decimal number) => number.Scale > 0 || Math.Abs(number) > long.MaxValue
-        ? new DecimalType(Math.Max(28, (int)number.Scale), number.Scale)
-        : Math.Abs(number) > int.MaxValue ? SqlType.Bigint : SqlType.Integer;
+    private static SqlType TypeOf(decimal number)
+    {
+        if (number.Scale > 0 || Math.Abs(number) > long.MaxValue)
+        {
+            return new DecimalType(Math.Max(DecimalPrecision, (int)number.Scale), number.Scale);
+        }
 
-    private Compiled Compile(Expression value) => _compiled.TryGetValue(value, out var known) ? known : _compiled[value] = compile(value);
+        return Math.Abs(number) > int.MaxValue ? SqlType.Bigint : SqlType.Integer;
+    }
+
+    private Compiled Compile(Expression value)
+    {
+        if (!_compiled.TryGetValue(value, out var compiled))
+        {
+            compiled = compile(value);
+            _compiled[value] = compiled;
+        }
+
+        return compiled;
+    }
 
     private SqlType? Join(SqlType? type, IEnumerable<Expression> values) => values.Aggregate(type, Join);
 
@@ -37,7 +59,8 @@ internal sealed class OneType(Func<Expression, Compiled> compile)
         switch (value, type)
         {
             case (Literal { Value: string text }, { IsNumber: true }):
-                return Casts.Common(type, TypeOf(NumberIn(text) ?? throw Wrong(text, type)));
+                var number = NumberIn(text) ?? throw Wrong(text, type);
+                return Casts.Common(type, TypeOf(number));
             case (Literal { Value: string text }, _) when type == SqlType.Boolean:
                 if (!Casts.IsBoolean(text.Trim()))
                 {
@@ -51,21 +74,37 @@ internal sealed class OneType(Func<Expression, Compiled> compile)
             case (ArrayOf items, ArrayType array):
                 return new ArrayType(Join(array.Item, items.Items)!);
             case (MapOf entries, MapType map):
-                return new MapType(
-                    Join(map.Key, entries.Entries.Select(entry => entry.Key))!, Join(map.Value, entries.Entries.Select(entry => entry.Value))!);
-            case (StructOf fields, StructType known):
-                var joined = known.Fields.Select(field =>
-                    (field.Name, Join(field.Type, fields.Fields.Where(entry => entry.Name == field.Name).Select(entry => entry.Value))!)).ToList();
-                return new StructType(
-                    [.. joined, .. ((StructType)Compile(value).Type!).Fields.Where(field => !joined.Exists(entry => entry.Name == field.Name))]);
+                var keyType = Join(map.Key, entries.Entries.Select(entry => entry.Key))!;
+                var mapValueType = Join(map.Value, entries.Entries.Select(entry => entry.Value))!;
+                return new MapType(keyType, mapValueType);
+            case (StructOf fields, StructType structType):
+                return WidenStructType(structType, fields);
         }
 
-        var own = Compile(value).Type;
-        return Casts.Common(type, own)
-            ?? (type is null && own is null
-                ? null
-                : throw new SqlException(
-                    $"{ExpressionText.Of(value)} has the type {own}, which cannot be compared with {type}. CAST one side to the type of the other."));
+        var valueType = Compile(value).Type;
+        if (type is null && valueType is null)
+        {
+            return null;
+        }
+
+        return Casts.Common(type, valueType) ?? throw new SqlException(
+            $"{ExpressionText.Of(value)} has the type {valueType}, which cannot be compared with {type}. "
+                + "CAST one side to the type of the other.");
+    }
+
+    /// <summary>Widens the fields that the type has, and appends those that only the value has.</summary>
+    private StructType WidenStructType(StructType type, StructOf value)
+    {
+        var widenedFields = new List<(string Name, SqlType Type)>();
+        foreach (var field in type.Fields)
+        {
+            var fieldValues = value.Fields.Where(entry => entry.Name == field.Name).Select(entry => entry.Value);
+            widenedFields.Add((field.Name, Join(field.Type, fieldValues)!));
+        }
+
+        var valueType = (StructType)Compile(value).Type!;
+        var newFields = valueType.Fields.Where(field => !widenedFields.Exists(widened => widened.Name == field.Name));
+        return new StructType([.. widenedFields, .. newFields]);
     }
 
     private Compiled Convert(Expression value, SqlType type)
@@ -73,7 +112,8 @@ internal sealed class OneType(Func<Expression, Compiled> compile)
         if (value is Literal { Value: string text } && type.IsNumber)
         {
             var number = NumberIn(text)!.Value;
-            return new Compiled(TypeOf(number) is DecimalType digits ? digits : new DecimalType(28, 0), _ => number).As(type);
+            var literalType = TypeOf(number) as DecimalType ?? new DecimalType(DecimalPrecision, 0);
+            return new Compiled(literalType, _ => number).As(type);
         }
 
         return Compile(value).As(type);

@@ -15,26 +15,22 @@ internal static class Projection
     {
         var results = new List<ResultItem>();
         var isJoin = all.Select(column => column.Source).OfType<string>().Distinct().Count() > 1;
-        var clashing = scope.Columns.Where(column => column.Source is not null)
+        var ambiguousNames = scope.Columns.Where(column => column.Source is not null)
             .GroupBy(column => column.Name)
             .Where(group => isJoin && group.Count() > 1)
             .Select(group => group.Key)
             .ToHashSet();
-        var taken = items.Where(item => !item.IsAll)
+        var usedNames = items.Where(item => !item.IsAll)
             .Select(item => item.Alias ?? (item.Value as ColumnReference)?.Name)
             .OfType<string>()
             .Concat(all.Select(column => column.Name))
             .ToHashSet();
-        var numbers = 0;
+        var nextNumber = 0;
         foreach (var item in items)
         {
             if (!item.IsAll)
             {
-                var name = item.Alias
-                    ?? (item.Value is ColumnReference { Source: { } source, Name: var column } && clashing.Contains(column)
-                        ? $"{source}_{column}"
-                        : NameOf(item.Value!, taken, ref numbers));
-                results.Add(new ResultItem(name, item.Value!));
+                results.Add(new ResultItem(item.Alias ?? ChooseName(item.Value!), item.Value!));
             }
             else if (item.Value is { } value)
             {
@@ -50,51 +46,62 @@ internal static class Projection
                     throw new SqlException($"{item.Of}.* names no source of this query. Use a name or alias from FROM.");
                 }
 
-                results.AddRange(
-                    columns.Select(column =>
-                        new ResultItem(
-                            isJoin && column.Source is not null ? $"{column.Source}_{column.Name}" : column.Name,
-                            new ColumnReference(column.Source, column.Name))));
+                foreach (var column in columns)
+                {
+                    var name = isJoin && column.Source is not null ? $"{column.Source}_{column.Name}" : column.Name;
+                    results.Add(new ResultItem(name, new ColumnReference(column.Source, column.Name)));
+                }
             }
         }
 
-        var twice = results.GroupBy(item => item.Name).FirstOrDefault(group => group.Count() > 1);
-        if (twice is not null)
+        var duplicate = results.GroupBy(item => item.Name).FirstOrDefault(group => group.Count() > 1);
+        if (duplicate is not null)
         {
-            throw new SqlException($"Two columns are named `{twice.Key}`. Use an alias for one of them.");
+            throw new SqlException($"Two columns are named `{duplicate.Key}`. Use an alias for one of them.");
         }
 
         return results;
+
+        string ChooseName(Expression expression)
+        {
+            if (expression is ColumnReference { Source: not null } reference && ambiguousNames.Contains(reference.Name))
+            {
+                return $"{reference.Source}_{reference.Name}";
+            }
+
+            return NameOf(expression, usedNames, ref nextNumber);
+        }
     }
 
     /// <summary>Makes up a name for a column that has none.</summary>
-    public static string NameOf(Expression value, HashSet<string> taken, ref int numbers)
+    public static string NameOf(Expression value, HashSet<string> usedNames, ref int nextNumber)
     {
         switch (value)
         {
             case ColumnReference reference:
                 return reference.Name;
             case Field field:
-                return Free(field.Name, taken);
+                return Free(field.Name, usedNames);
             default:
                 string name;
                 do
                 {
-                    name = $"KSQL_COL_{numbers++}";
+                    name = $"KSQL_COL_{nextNumber}";
+                    nextNumber++;
                 }
-                while (!taken.Add(name));
+                while (!usedNames.Add(name));
                 return name;
         }
     }
 
-    private static string Free(string name, HashSet<string> taken)
+    private static string Free(string name, HashSet<string> usedNames)
     {
-        var free = name;
-        for (var number = 1; !taken.Add(free); number++)
+        var candidate = name;
+        for (var number = 1; !usedNames.Add(candidate); number++)
         {
-            free = $"{name}_{number}";
+            candidate = $"{name}_{number}";
         }
 
-        return free;
+        return candidate;
     }
 }

@@ -15,8 +15,15 @@ internal sealed record ScopeColumn(string? Source, string Name, SqlType Type)
     /// <summary>Whether it is part of the key of a table, which determines the other columns of its source.</summary>
     public bool IsKey { get; init; }
 
-    public bool IsNamedBy(ColumnReference reference) =>
-        Name == reference.Name && (reference.Source is null ? !NeedsSource : Source == reference.Source);
+    public bool IsNamedBy(ColumnReference reference)
+    {
+        if (Name != reference.Name)
+        {
+            return false;
+        }
+
+        return reference.Source is null ? !NeedsSource : Source == reference.Source;
+    }
 }
 
 /// <summary>The columns that an expression can name, in the order of the row's values.</summary>
@@ -35,9 +42,18 @@ internal sealed record Scope(IReadOnlyList<ScopeColumn> Columns)
     }
 
     /// <summary>The error for a name that stands for no column, or for several.</summary>
-    public SqlException Unresolved(ColumnReference reference) => Columns.Where(column => column.IsNamedBy(reference)).ToList() is [_, ..] found
-        ? new($"Column '{reference.Name}' is ambiguous. Could be {string.Join(" or ", found.Select(column => $"{column.Source}.{column.Name}"))}.")
-        : new($"Column '{reference}' cannot be resolved.{UnsupportedSql.ForColumn(reference.Name) ?? Suggest(reference)}");
+    public SqlException Unresolved(ColumnReference reference)
+    {
+        var matches = Columns.Where(column => column.IsNamedBy(reference)).ToList();
+        if (matches.Count > 0)
+        {
+            var candidates = string.Join(" or ", matches.Select(column => $"{column.Source}.{column.Name}"));
+            return new SqlException($"Column '{reference.Name}' is ambiguous. Could be {candidates}.");
+        }
+
+        var hint = UnsupportedSql.ForColumn(reference.Name) ?? Suggest(reference);
+        return new SqlException($"Column '{reference}' cannot be resolved.{hint}");
+    }
 
     /// <returns>Null where there is no such column, or several.</returns>
     public ScopeColumn? TryFind(ColumnReference reference)
@@ -49,13 +65,19 @@ internal sealed record Scope(IReadOnlyList<ScopeColumn> Columns)
 
     private string Suggest(ColumnReference reference)
     {
-        var isOfSource = reference.Source is not null && Columns.Any(column => column.Source == reference.Source);
-        // The names that the planner makes up begin with a dollar sign.
-        var names = Columns.Where(column => (!isOfSource || column.Source == reference.Source) && !column.Name.StartsWith('$'))
-            .Select(column => column.Name);
+        var hasKnownSource = reference.Source is not null && Columns.Any(column => column.Source == reference.Source);
+        var candidates = Columns.Where(column => !hasKnownSource || column.Source == reference.Source);
+        // The names that the planner generates begin with a dollar sign.
+        var names = candidates.Select(column => column.Name).Where(name => !name.StartsWith('$'));
         var similar = Spelling.FindMistyped(reference.Name, names);
         var mayBeString = reference.IsInDoubleQuotes && !reference.Name.Equals(similar, StringComparison.OrdinalIgnoreCase);
-        return (mayBeString ? $" Double quotes enclose a name. A string needs single quotes: '{reference.Name.Replace("'", "''")}'." : "")
-            + (similar is null ? "" : $" Did you mean {similar}?");
+        var spellingHint = similar is null ? "" : $" Did you mean {similar}?";
+        if (!mayBeString)
+        {
+            return spellingHint;
+        }
+
+        var escapedName = reference.Name.Replace("'", "''");
+        return $" Double quotes enclose a name. A string needs single quotes: '{escapedName}'.{spellingHint}";
     }
 }

@@ -2,8 +2,8 @@ using Milena.Sql.Parsing;
 
 namespace Milena.Sql.Analysis;
 
-/// <summary>Gives a type to NULL and to incomplete ARRAY, MAP and STRUCT values, where the place that they go to has one.</summary>
-/// <param name="convert">Converts a part that has a type of its own to the type of its place.</param>
+/// <summary>Gives NULL and incomplete ARRAY, MAP and STRUCT values the type of their target column or cast.</summary>
+/// <param name="convert">Converts a part that already has a type to its target type.</param>
 /// <param name="isCast">Whether a STRUCT may have fields that the type lacks. They are dropped.</param>
 internal sealed class TargetTyping(Func<Compiled, SqlType, Compiled> convert, bool isCast = false)
 {
@@ -14,12 +14,21 @@ internal sealed class TargetTyping(Func<Compiled, SqlType, Compiled> convert, bo
     public static TargetTyping OfCast { get; } = new((part, type) => part.As(type).OrNull(), isCast: true);
 
     /// <summary>For INSERT INTO … SELECT: only literals are cast, and other parts are at most widened.</summary>
-    public static TargetTyping OfResults { get; } = new((part, type) => part.Source is Literal || Casts.Common(part.Type, type) == type
-        ? part.As(type).OrNull()
-        : throw new SqlException($"{ExpressionText.Of(part.Source!)} has the type {part.Type}, and the target needs {type}. CAST it."));
+    public static TargetTyping OfResults { get; } = new(CastLiteralOrWiden);
 
-    /// <returns>An expression of the type; or the same expression, if its type does not depend on its place.</returns>
+    /// <returns>An expression of the type; or the same expression, if its type does not depend on its target.</returns>
     public Expression Apply(Expression value, SqlType type) => IsIncomplete(value, type) ? Typed(value, type) : value;
+
+    private static Compiled CastLiteralOrWiden(Compiled part, SqlType type)
+    {
+        if (part.Source is not Literal && Casts.Common(part.Type, type) != type)
+        {
+            throw new SqlException(
+                $"{ExpressionText.Of(part.Source!)} has the type {part.Type}, and the target needs {type}. CAST it.");
+        }
+
+        return part.As(type).OrNull();
+    }
 
     private static Expression FieldOf(StructOf fields, string name) =>
         fields.Fields.FirstOrDefault(field => field.Name == name).Value ?? new Literal(null);
@@ -27,14 +36,31 @@ internal sealed class TargetTyping(Func<Compiled, SqlType, Compiled> convert, bo
     private bool IsIncomplete(Expression value, SqlType type) => (value, type) switch
     {
         (Literal { Value: null }, _) => true,
-        (ArrayOf array, ArrayType of) => AreIncomplete(array.Items, of.Item),
-        (MapOf map, MapType of) => AreIncomplete([.. map.Entries.Select(entry => entry.Key)], of.Key)
-            || AreIncomplete([.. map.Entries.Select(entry => entry.Value)], of.Value),
-        (StructOf fields, StructType of) =>
-            (!isCast && !fields.Fields.Select(field => field.Name).ToHashSet().SetEquals(of.Fields.Select(field => field.Name)))
-            || fields.Fields.Any(given => of.Fields.Any(field => field.Name == given.Name && IsIncomplete(given.Value, field.Type))),
+        (ArrayOf array, ArrayType arrayType) => AreIncomplete(array.Items, arrayType.Item),
+        (MapOf map, MapType mapType) => AreIncomplete([.. map.Entries.Select(entry => entry.Key)], mapType.Key)
+            || AreIncomplete([.. map.Entries.Select(entry => entry.Value)], mapType.Value),
+        (StructOf fields, StructType structType) => IsStructIncomplete(fields, structType),
         _ => false,
     };
+
+    private bool IsStructIncomplete(StructOf value, StructType type)
+    {
+        var givenNames = value.Fields.Select(field => field.Name);
+        if (!isCast && !givenNames.ToHashSet().SetEquals(type.Fields.Select(field => field.Name)))
+        {
+            return true;
+        }
+
+        foreach (var given in value.Fields)
+        {
+            if (type.Fields.Any(field => field.Name == given.Name && IsIncomplete(given.Value, field.Type)))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>A NULL among other items takes their type.</summary>
     private bool AreIncomplete(IReadOnlyList<Expression> items, SqlType type) =>
@@ -44,30 +70,39 @@ internal sealed class TargetTyping(Func<Compiled, SqlType, Compiled> convert, bo
     {
         StatementBudget.Step();
         var text = $"AS {type}";
-        return (value, type) switch
+        switch (value, type)
         {
-            (ArrayOf array, ArrayType of) => new(
-                text,
-                [.. array.Items.Select(item => Typed(item, of.Item))],
-                items => new Compiled(type, row => items.Select(item => item.Evaluate(row)).ToList()).Counted()),
-            (MapOf map, MapType of) => new(
-                text,
-                [.. map.Entries.Select(entry => Typed(entry.Key, of.Key)), .. map.Entries.Select(entry => Typed(entry.Value, of.Value))],
-                parts => ExpressionCompiler.Map(of, [.. parts.Take(map.Entries.Count)], [.. parts.Skip(map.Entries.Count)]).Counted()),
-            (StructOf fields, StructType of) => new(
-                text,
-                [.. FieldsOf(fields, of)],
-                parts => new Compiled(type, row => parts.Select(part => part.Evaluate(row)).ToArray()).Counted()),
-            _ => new(text, [value], parts => convert(parts[0] with { Source = value }, type)),
-        };
+            case (ArrayOf array, ArrayType arrayType):
+                var items = array.Items.Select(item => Typed(item, arrayType.Item));
+                return new Computed(text, [.. items], parts => CompileArray(arrayType, parts));
+            case (MapOf map, MapType mapType):
+                var keys = map.Entries.Select(entry => Typed(entry.Key, mapType.Key));
+                var values = map.Entries.Select(entry => Typed(entry.Value, mapType.Value));
+                return new Computed(text, [.. keys, .. values], parts => CompileMap(mapType, parts, map.Entries.Count));
+            case (StructOf fields, StructType structType):
+                return new Computed(text, [.. FieldsOf(fields, structType)], parts => CompileStruct(structType, parts));
+            default:
+                return new Computed(text, [value], parts => convert(parts[0] with { Source = value }, type));
+        }
     }
+
+    private static Compiled CompileArray(ArrayType type, IReadOnlyList<Compiled> items) =>
+        new Compiled(type, row => items.Select(item => item.Evaluate(row)).ToList()).Counted();
+
+    /// <param name="parts">All keys, followed by all values.</param>
+    private static Compiled CompileMap(MapType type, IReadOnlyList<Compiled> parts, int entryCount) =>
+        ExpressionCompiler.Map(type, [.. parts.Take(entryCount)], [.. parts.Skip(entryCount)]).Counted();
+
+    private static Compiled CompileStruct(StructType type, IReadOnlyList<Compiled> fields) =>
+        new Compiled(type, row => fields.Select(field => field.Evaluate(row)).ToArray()).Counted();
 
     /// <exception cref="SqlException">A field is given twice, or the type lacks it.</exception>
     private IEnumerable<Expression> FieldsOf(StructOf fields, StructType type)
     {
         ExpressionCompiler.CheckNames(fields);
-        // Its value would be lost, and the field that was meant would be null.
-        if (!isCast && fields.Fields.Select(field => field.Name).Except(type.Fields.Select(field => field.Name)).FirstOrDefault() is { } unknown)
+        // The value of a misspelled field would be lost, and the intended field would be null.
+        var unknownNames = fields.Fields.Select(field => field.Name).Except(type.Fields.Select(field => field.Name));
+        if (!isCast && unknownNames.FirstOrDefault() is { } unknown)
         {
             throw new SqlException($"There is no field '{unknown}' in {type}.");
         }

@@ -52,10 +52,14 @@ internal sealed class ColumnBatch(ColumnVector?[] columns, int count, Scratch sc
             var indexes = scratch.Rent(rows.Count);
             for (var row = 0; row < rows.Count; row++)
             {
-                indexes[row] = rows[row][column] is null ? Layout.Null : values.Count;
                 if (rows[row][column] is { } value)
                 {
+                    indexes[row] = values.Count;
                     values.Add(value);
+                }
+                else
+                {
+                    indexes[row] = Layout.Null;
                 }
             }
 
@@ -68,10 +72,10 @@ internal sealed class ColumnBatch(ColumnVector?[] columns, int count, Scratch sc
     public override IAsyncEnumerable<object?[]> ReadRows() => Rows().ToAsyncEnumerable();
 
     /// <summary>A column that has one value in all rows.</summary>
-    /// <param name="usual">The layout if the value is null.</param>
-    public ColumnVector Constant(object? value, Layout usual)
+    /// <param name="defaultLayout">The layout if the value is null.</param>
+    public ColumnVector Constant(object? value, Layout defaultLayout)
     {
-        var layout = value is null ? usual : Layout.Of(value);
+        var layout = value is null ? defaultLayout : Layout.Of(value);
         var code = Layout.Null;
         if (value is not null && !layout.TryEncode(value, out code))
         {
@@ -81,7 +85,13 @@ internal sealed class ColumnBatch(ColumnVector?[] columns, int count, Scratch sc
 
         var codes = Rent();
         codes.AsSpan(0, Count).Fill(code);
-        return new ColumnVector(layout, codes, layout.Kind != ValueKind.Object ? null : value is null ? [] : [value]);
+        if (layout.Kind != ValueKind.Object)
+        {
+            return new ColumnVector(layout, codes, null);
+        }
+
+        object[] dictionary = value is null ? [] : [value];
+        return new ColumnVector(layout, codes, dictionary);
     }
 
     public long[] Rent() => scratch.Rent(Count);
@@ -91,10 +101,11 @@ internal sealed class ColumnBatch(ColumnVector?[] columns, int count, Scratch sc
     public void Keep(ColumnVector condition)
     {
         var flags = condition.Codes.AsSpan(0, Count);
-        var kept = flags.Count(1);
-        if (kept > 0 && kept < Count)
+        var keptCount = flags.Count(1);
+        if (keptCount > 0 && keptCount < Count)
         {
             var rows = Rent();
+            // Collects the indexes of the kept rows without a branch: the next row overwrites a rejected one.
             for (int row = 0, next = 0; row < flags.Length; row++)
             {
                 rows[next] = row;
@@ -105,12 +116,12 @@ internal sealed class ColumnBatch(ColumnVector?[] columns, int count, Scratch sc
             {
                 if (column is not null)
                 {
-                    Kernels.Gather(column.Codes, rows.AsSpan(0, kept), column.Codes);
+                    Kernels.Gather(column.Codes, rows.AsSpan(0, keptCount), column.Codes);
                 }
             }
         }
 
-        Count = kept;
+        Count = keptCount;
     }
 
     private IEnumerable<object?[]> Rows()
@@ -123,7 +134,7 @@ internal sealed class ColumnBatch(ColumnVector?[] columns, int count, Scratch sc
                 row[column] = columns[column]?[index];
             }
 
-            if (Admits?.Invoke(row) != false)
+            if (Admits is null || Admits(row))
             {
                 yield return row;
             }

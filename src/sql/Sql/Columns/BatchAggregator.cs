@@ -36,9 +36,9 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
     /// <returns>False if the batch must take the row path. Nothing was added then.</returns>
     public bool TryAdd(ColumnBatch batch)
     {
-        if (BatchSteps.Evaluate(keys, batch) is not { } values || BatchSteps.Evaluate(_arguments, batch) is not { } arguments
-            || !values.Zip(_tables).All(key => key.Second.Accepts(key.First))
-            || !arguments.Zip(_pending).All(call => call.Second.Seen?.Accepts(call.First) != false))
+        if (BatchSteps.Evaluate(keys, batch) is not { } values
+            || BatchSteps.Evaluate(_arguments, batch) is not { } arguments
+            || !CanIndex(values, arguments))
         {
             return false;
         }
@@ -61,7 +61,8 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
             }
             else if (calls[call].Reduction == Reduction.Count || argument.Layout.IsExact)
             {
-                pending.Add(calls[call].Reduction, argument.Codes.AsSpan(0, batch.Count), keys.Length == 0 ? null : groups, _states.Count, held);
+                var rowGroups = keys.Length == 0 ? null : groups;
+                pending.Add(calls[call].Reduction, argument.Codes.AsSpan(0, batch.Count), rowGroups, _states.Count, held);
             }
             else
             {
@@ -99,6 +100,28 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
         return values with { Codes = ids };
     }
 
+    /// <summary>Whether the hash tables for GROUP BY and DISTINCT accept these columns.</summary>
+    private bool CanIndex(ColumnVector[] keyValues, ColumnVector[] arguments)
+    {
+        for (var i = 0; i < keyValues.Length; i++)
+        {
+            if (!_tables[i].Accepts(keyValues[i]))
+            {
+                return false;
+            }
+        }
+
+        for (var i = 0; i < arguments.Length; i++)
+        {
+            if (_pending[i].Seen is { } seen && !seen.Accepts(arguments[i]))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
     private long[] FindGroups(ColumnVector[] values, ColumnBatch batch)
     {
         var groups = batch.Rent();
@@ -109,7 +132,8 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
         }
 
         // New groups have the next numbers, in the order of their first rows.
-        for (var row = 0; _states.Count < (_tables is [.., var last] ? last.Count : 1); row++)
+        var groupCount = _tables.Length == 0 ? 1 : _tables[^1].Count;
+        for (var row = 0; _states.Count < groupCount; row++)
         {
             row += groups.AsSpan(row, batch.Count - row).IndexOf(_states.Count);
             var key = new object?[values.Length];
@@ -126,7 +150,12 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
 
     private void AddBoxed(List<(int Call, ColumnVector Values)> boxed, long[] groups, ColumnBatch batch)
     {
-        for (var row = 0; boxed.Count > 0 && row < batch.Count; row++)
+        if (boxed.Count == 0)
+        {
+            return;
+        }
+
+        for (var row = 0; row < batch.Count; row++)
         {
             foreach (var (call, values) in boxed)
             {
@@ -154,7 +183,8 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
             }
             else
             {
-                state.AddSum(calls[call].Reduction == Reduction.Count ? total.Count : total.Value, pending.Layout.Scale, total.Count);
+                var sum = calls[call].Reduction == Reduction.Count ? total.Count : total.Value;
+                state.AddSum(sum, pending.Layout.Scale, total.Count);
             }
         }
 
@@ -163,7 +193,7 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
 
     private record struct Total(Int128 Value, long Count);
 
-    /// <summary>What the accumulators of one call have not got yet.</summary>
+    /// <summary>The partial totals of one call that are not yet flushed to its accumulators.</summary>
     /// <param name="Seen">For DISTINCT, the values of all groups.</param>
     private sealed record Pending(KeyTable? Seen)
     {
@@ -211,7 +241,8 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
 
                 var group = groups is null ? 0 : (int)groups[row];
                 ref var total = ref totals[group];
-                if (total.Count++ == 0)
+                total.Count++;
+                if (total.Count == 1)
                 {
                     Changed.Add(group);
                     total.Value = code;
@@ -220,7 +251,11 @@ internal sealed class BatchAggregator(VectorFunction[] keys, BatchCall[] calls, 
                 {
                     total.Value += code;
                 }
-                else if (reduction != Reduction.Count && (reduction == Reduction.Min ? code < (long)total.Value : code > (long)total.Value))
+                else if (reduction == Reduction.Min && code < (long)total.Value)
+                {
+                    total.Value = code;
+                }
+                else if (reduction == Reduction.Max && code > (long)total.Value)
                 {
                     total.Value = code;
                 }

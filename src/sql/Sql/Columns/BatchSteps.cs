@@ -31,9 +31,9 @@ internal static class BatchSteps
     {
         var mapped = rows.Map(columns, SelectRows);
 
-        // The row path measures rows that have many values of any length.
-        if (rows.Batches is null || values.Length > MaxExpressions
-            || values.Count(value => value.Type is { } type && !Sizes.IsFixed(type)) > Sizes.FewValues)
+        // Only the row path measures the size of rows that have many variable-length values.
+        var variableLengthCount = values.Count(value => value.Type is { } type && !Sizes.IsFixed(type));
+        if (rows.Batches is null || values.Length > MaxExpressions || variableLengthCount > Sizes.FewValues)
         {
             return mapped;
         }
@@ -49,25 +49,38 @@ internal static class BatchSteps
     /// <returns>Null if no row is left.</returns>
     public static Batch? Filter(Batch batch, VectorFunction[] vectors, IReadOnlyList<Compiled> conditions, Run run)
     {
-        var done = 0;
+        var appliedCount = 0;
         if (batch is ColumnBatch columns)
         {
             var used = columns.Scratch.Used;
-            for (; done < vectors.Length && columns.Count > 0 && vectors[done](columns) is { Layout.Kind: ValueKind.Boolean } holds; done++)
+            while (appliedCount < vectors.Length && columns.Count > 0)
             {
-                columns.Keep(holds);
+                var matches = vectors[appliedCount](columns);
+                if (matches is not { Layout.Kind: ValueKind.Boolean })
+                {
+                    break;
+                }
+
+                columns.Keep(matches);
                 columns.Scratch.Release(used);
+                appliedCount++;
             }
 
-            if (columns.Count == 0 || done == vectors.Length)
+            if (columns.Count == 0 || appliedCount == vectors.Length)
             {
                 columns.Admits = null;
                 return columns.Count == 0 ? null : columns;
             }
         }
 
-        return new RowBatch(conditions.Skip(done).Aggregate(
-            batch.ReadRows(), (rows, condition) => rows.Where(row => Planner.Holds(condition, row, run.Report))));
+        // The remaining conditions take the row path.
+        var rows = batch.ReadRows();
+        foreach (var condition in conditions.Skip(appliedCount))
+        {
+            rows = rows.Where(row => Planner.Holds(condition, row, run.Report));
+        }
+
+        return new RowBatch(rows);
     }
 
     /// <summary>Evaluates several expressions for a batch.</summary>
@@ -112,7 +125,7 @@ internal static class BatchSteps
             return null;
         }
 
-        // A later filter moves the codes of each column in place.
+        // Copy a column that is selected twice, because a later filter compacts the codes of each column in place.
         for (var i = 0; i < results.Length; i++)
         {
             if (Array.IndexOf(results, results[i]) < i)

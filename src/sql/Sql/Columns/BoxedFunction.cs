@@ -35,31 +35,42 @@ internal sealed class BoxedFunction(Compiled compiled, int[] columns, Layout usu
         var row = new object?[batch.Columns.Length];
         var results = new List<object>();
         var indexes = batch.Rent();
-        var only = columns is [var column] && batch.Columns[column] is { Dictionary: not null } coded ? coded : null;
+        var dictionaryColumn = FindSingleDictionaryColumn(batch);
 
-        // The place after those of the dictionary is for null.
-        var ofNull = only?.Dictionary!.Length ?? 0;
-        var known = batch.Scratch.Rent(ofNull + 1);
-        known.AsSpan(0, ofNull + 1).Fill(Unknown);
+        // Results are cached by dictionary code. The slot after the last code is for null.
+        var nullSlot = dictionaryColumn?.Dictionary!.Length ?? 0;
+        var resultsByCode = batch.Scratch.Rent(nullSlot + 1);
+        resultsByCode.AsSpan(0, nullSlot + 1).Fill(Unknown);
         var bytes = 0L;
         for (var index = 0; index < batch.Count; index++)
         {
-            ref var result = ref known[only is null || only.Codes[index] == Layout.Null ? ofNull : only.Codes[index]];
-            if (only is null || result == Unknown)
+            var code = dictionaryColumn?.Codes[index] ?? Layout.Null;
+            ref var result = ref resultsByCode[code == Layout.Null ? nullSlot : code];
+            if (dictionaryColumn is null || result == Unknown)
             {
                 foreach (var needed in columns)
                 {
                     row[needed] = batch.Columns[needed]?[index];
                 }
 
-                if (!TryEvaluate(compiled, row, out var value) || (bytes += Sizes.Of(value)) > MaxResultBytes)
+                if (!TryEvaluate(compiled, row, out var value))
                 {
                     return null;
                 }
 
-                result = value is null ? Layout.Null : results.Count;
-                if (value is not null)
+                bytes += Sizes.Of(value);
+                if (bytes > MaxResultBytes)
                 {
+                    return null;
+                }
+
+                if (value is null)
+                {
+                    result = Layout.Null;
+                }
+                else
+                {
+                    result = results.Count;
                     results.Add(value);
                 }
             }
@@ -69,5 +80,17 @@ internal sealed class BoxedFunction(Compiled compiled, int[] columns, Layout usu
 
         batch.Scratch.Count(bytes);
         return ColumnVector.Of(results, indexes, batch.Count, usual, batch.Scratch);
+    }
+
+    /// <returns>Null unless the expression reads exactly one column, and that is dictionary-encoded.</returns>
+    private ColumnVector? FindSingleDictionaryColumn(ColumnBatch batch)
+    {
+        if (columns.Length != 1)
+        {
+            return null;
+        }
+
+        var column = batch.Columns[columns[0]];
+        return column?.Dictionary is null ? null : column;
     }
 }

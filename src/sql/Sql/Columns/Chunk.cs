@@ -19,9 +19,16 @@ internal sealed record Chunk(int Partition, long FromOffset, int Count, PackedCo
     public static long SizeOf(StoredRecord record) => OverheadBytes + Sizes.Of(record.Key) + Sizes.Of(record.Value);
 
     /// <summary>Adds the other columns of an earlier chunk of the same offsets, if both have the same rows.</summary>
-    public Chunk With(Chunk earlier) => Count == earlier.Count && IrregularOffsets().SequenceEqual(earlier.IrregularOffsets())
-        ? this with { Columns = [.. Columns.Zip(earlier.Columns, (own, other) => own ?? other)] }
-        : this;
+    public Chunk With(Chunk earlier)
+    {
+        var hasSameRows = Count == earlier.Count && IrregularOffsets().SequenceEqual(earlier.IrregularOffsets());
+        if (!hasSameRows)
+        {
+            return this;
+        }
+
+        return this with { Columns = [.. Columns.Zip(earlier.Columns, (newer, older) => newer ?? older)] };
+    }
 
     private IEnumerable<long> IrregularOffsets() => Irregular.SelectMany(run => run.Records).Select(record => record.Offset);
 }

@@ -18,6 +18,9 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
     /// <summary>The end of the year 9999.</summary>
     private const long MaxTimeMs = 253_402_300_799_999;
 
+    private const int MaxChunkBytes = 4 << 20;
+    private const int MaxCreditBytes = 16 << 10;
+
     private readonly Source _source;
     private readonly ColumnBuilder?[] _builders;
     private readonly ColumnBuilder[] _boxed;
@@ -50,23 +53,34 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
         _memory = new PeakMemory(run.Memory);
         _bufferBytes = (long)BytesPerValue * capacity * slots.Length;
         _memory.Fit(_bufferBytes);
-        _maxBytes = Math.Min(run.Topics.Memory.MaxBytes >> 8, 4 << 20);
+        _maxBytes = Math.Min(run.Topics.Memory.MaxBytes >> 8, MaxChunkBytes);
+
+        // The last three slots hold each record's timestamp, partition and offset.
         SqlType[] types = [.. source.Keys.Concat(source.Values).Select(column => column.Type), SqlType.Bigint, SqlType.Integer, SqlType.Bigint];
-        _growth = types.Any(type => type is ArrayType or MapType or StructType) ? SourceRows.NestedGrowth : SourceRows.FlatGrowth;
+        var hasNestedTypes = types.Any(type => type is ArrayType or MapType or StructType);
+        _growth = hasNestedTypes ? SourceRows.NestedGrowth : SourceRows.FlatGrowth;
         var timeSlot = TimeSlotOf(source);
         var layouts = Array.ConvertAll(types, type => Layout.Of(type, dialect));
-        _builders = [.. layouts.Select((layout, slot) => slots.Contains(slot) || slot == timeSlot ? new ColumnBuilder(layout, capacity) : null)];
+        _builders = new ColumnBuilder?[layouts.Length];
+        for (var slot = 0; slot < layouts.Length; slot++)
+        {
+            if (slots.Contains(slot) || slot == timeSlot)
+            {
+                _builders[slot] = new ColumnBuilder(layouts[slot], capacity);
+            }
+        }
+
         _boxed = [.. _builders.Where((_, slot) => layouts[slot].Kind == ValueKind.Object).OfType<ColumnBuilder>()];
         _time = _builders[^3];
         _partition = _builders[^2];
         _offset = _builders[^1];
         _timeColumn = timeSlot < 0 ? null : _builders[timeSlot];
 
-        var ofValues = _builders[source.Keys.Count..^3];
-        var needed = source.Values.Where((_, index) => ofValues[index] is not null).Select(column => column.Name).ToHashSet();
+        var valueBuilders = _builders[source.Keys.Count..^3];
+        var needed = source.Values.Where((_, index) => valueBuilders[index] is not null).Select(column => column.Name).ToHashSet();
         _keys = source.CreateKeyFormat();
         _values = source.CreateValueFormat().Only(needed.Contains);
-        _json = _values is JsonFormat { IsBare: false } ? new JsonScanner(source.Values, ofValues) : null;
+        _json = _values is JsonFormat { IsBare: false } ? new JsonScanner(source.Values, valueBuilders) : null;
         _hasKeys = source.Keys.Count > 0;
         _plainKey = _keys is KafkaFormat && source.Keys is [var key] ? key.Type : null;
     }
@@ -74,9 +88,23 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
     public bool IsFull { get; private set; }
 
     /// <summary>Whether the records of a stream can be decoded into chunks.</summary>
-    public static bool Reads(Source source) => source is { Window: null, Headers.Count: 0, KeyFormat: "KAFKA" or "JSON" or "DELIMITED" or "NONE" }
-        && source.ValueFormat is "JSON" or "DELIMITED" or "KAFKA"
-        && (source.TimeColumn is null || (source.TimeFormat is null && TimeSlotOf(source) >= source.Keys.Count));
+    public static bool Reads(Source source)
+    {
+        var hasSupportedFormats = source.KeyFormat is "KAFKA" or "JSON" or "DELIMITED" or "NONE"
+            && source.ValueFormat is "JSON" or "DELIMITED" or "KAFKA";
+        if (!hasSupportedFormats || source.Window is not null || source.Headers.Count > 0)
+        {
+            return false;
+        }
+
+        if (source.TimeColumn is null)
+        {
+            return true;
+        }
+
+        var isTimeInValue = TimeSlotOf(source) >= source.Keys.Count;
+        return isTimeInValue && source.TimeFormat is null;
+    }
 
     /// <summary>The column of a chunk that TIMESTAMP names; -1 for none.</summary>
     public static int TimeSlotOf(Source source) => source.Keys.Concat(source.Values).ToList().FindIndex(column => column.Name == source.TimeColumn);
@@ -100,9 +128,16 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
             }
 
             var offset = header.BaseOffset + record.OffsetDelta;
-            if (offset >= _span.EndOffset || ((_creditBytes -= record.End - at) < 0 && !TryReserve(record.End - at)))
+            if (offset >= _span.EndOffset)
             {
                 return !IsFull;
+            }
+
+            var recordBytes = record.End - at;
+            _creditBytes -= recordBytes;
+            if (_creditBytes < 0 && !TryReserve(recordBytes))
+            {
+                return false;
             }
 
             at = record.End;
@@ -113,9 +148,8 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
 
             _nextOffset = offset + 1;
             var value = records[record.ValueStart..];
-            if ((!_hasKeys || TryReadKey(records[record.KeyStart..], record.KeyLength))
-                && (_json?.TryRead(value, record.ValueLength, _count) == true || TryRead(_values, value[..record.ValueLength], _source.Keys.Count))
-                && (_timeColumn is null || _timeColumn.Codes[_count] is >= 0 and <= MaxTimeMs))
+            var isKeyRead = !_hasKeys || TryReadKey(records[record.KeyStart..], record.KeyLength);
+            if (isKeyRead && TryReadValue(value, record.ValueLength) && HasValidRowTime())
             {
                 _time?.Codes[_count] = TimeOf(header, record.TimestampDelta);
                 _partition?.Codes[_count] = _span.Partition;
@@ -153,15 +187,15 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
     /// <returns>False if the chunk is full.</returns>
     private bool TryReserve(int recordBytes)
     {
-        var held = _irregularBytes;
+        var chunkBytes = _irregularBytes;
         foreach (var builder in _boxed)
         {
-            held += builder.Bytes;
+            chunkBytes += builder.Bytes;
         }
 
-        IsFull = held > _maxBytes;
-        _creditBytes = IsFull ? 0 : Math.Min(16 << 10, _maxBytes >> 5);
-        _memory.Fit(_bufferBytes + held + (_growth * (_creditBytes + recordBytes)));
+        IsFull = chunkBytes > _maxBytes;
+        _creditBytes = IsFull ? 0 : Math.Min(MaxCreditBytes, _maxBytes >> 5);
+        _memory.Fit(_bufferBytes + chunkBytes + (_growth * (_creditBytes + recordBytes)));
         return !IsFull;
     }
 
@@ -195,6 +229,22 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
         return TryRead(_keys, bytes[..length], 0);
     }
 
+    /// <summary>Tries the fast JSON scanner, and falls back to the format's own reader.</summary>
+    /// <param name="bytes">Begins with the value.</param>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private bool TryReadValue(ReadOnlySpan<byte> bytes, int length)
+    {
+        if (_json is not null && _json.TryRead(bytes, length, _count))
+        {
+            return true;
+        }
+
+        return TryRead(_values, bytes[..length], _source.Keys.Count);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private bool HasValidRowTime() => _timeColumn is null || _timeColumn.Codes[_count] is >= 0 and <= MaxTimeMs;
+
     private bool TryRead(RowFormat format, ReadOnlySpan<byte> bytes, int firstSlot)
     {
         object?[] values;
@@ -208,9 +258,10 @@ internal sealed class ChunkDecoder : IChunkDecoder, IDisposable
             return false;
         }
 
-        for (var i = 0; i < (format == _keys ? _source.Keys : _source.Values).Count; i++)
+        var columns = format == _keys ? _source.Keys : _source.Values;
+        for (var i = 0; i < columns.Count; i++)
         {
-            if (_builders[firstSlot + i]?.TrySet(_count, values[i]) == false)
+            if (_builders[firstSlot + i] is { } builder && !builder.TrySet(_count, values[i]))
             {
                 return false;
             }

@@ -11,33 +11,30 @@ namespace Milena.Sql.Columns;
 internal sealed class ChunkScan(Source source, int[] slots, ScanPlan plan, ILogReader logs, IDialect dialect, Run run)
 {
     private readonly long _began = Stopwatch.GetTimestamp();
-    private readonly Dictionary<int, ColumnCache.Log> _cached = plan.Parts.SelectMany(part => part)
-        .Where(span => plan.Versions.ContainsKey(span.Partition))
-        .GroupBy(span => span.Partition)
-        .ToDictionary(
-            same => same.Key,
-            same => logs.Cache.Open(source, same.First() with { EndOffset = same.Last().EndOffset }, plan.Versions[same.Key]));
+    private readonly Dictionary<int, ColumnCache.Log> _cached = OpenCachedLogs(source, plan, logs);
 
     /// <summary>Reads the part of one reader.</summary>
     public async IAsyncEnumerable<Chunk> ReadAsync(List<OffsetSpan> spans, [EnumeratorCancellation] CancellationToken cancellation)
     {
         await using var cursor = logs.Open(source.Topic);
         var capacity = (int)Math.Min(plan.ChunkLength, spans.Max(span => span.Length));
-        using var ofColumns = source.Decoder is null ? new ChunkDecoder(source, slots, capacity, dialect, run) : null;
-        var decoder = ofColumns ?? (IChunkDecoder)new RecordCounter();
+        using var columnDecoder = source.Decoder is null ? new ChunkDecoder(source, slots, capacity, dialect, run) : null;
+        var decoder = columnDecoder ?? (IChunkDecoder)new RecordCounter();
         foreach (var span in spans)
         {
             var batch = default(StoredBatch);
             var position = 0;
             var cursorOffset = -1L;
-            for (var from = span.FromOffset; from < span.EndOffset;)
+            var from = span.FromOffset;
+            while (from < span.EndOffset)
             {
                 cancellation.ThrowIfCancellationRequested();
-                var end = Math.Min(from - (from % plan.ChunkLength) + plan.ChunkLength, span.EndOffset);
-                var log = end - from == plan.ChunkLength ? _cached.GetValueOrDefault(span.Partition) : null;
-                if (log is not null && logs.Cache.Find(log, from) is { } known && Array.TrueForAll(slots, slot => known.Columns[slot] is not null))
+                var end = Math.Min(AlignToChunk(from) + plan.ChunkLength, span.EndOffset);
+                var isWholeChunk = end - from == plan.ChunkLength;
+                var log = isWholeChunk ? _cached.GetValueOrDefault(span.Partition) : null;
+                if (log is not null && logs.Cache.Find(log, from) is { } cachedChunk && HasNeededColumns(cachedChunk))
                 {
-                    yield return known;
+                    yield return cachedChunk;
                     from = end;
                     continue;
                 }
@@ -75,8 +72,29 @@ internal sealed class ChunkScan(Source source, int[] slots, ScanPlan plan, ILogR
 
                 // Compaction and retention can leave gaps of many chunks.
                 var next = batch.Records.IsEmpty ? batch.NextOffset : batch.Header.BaseOffset;
-                from = cursorOffset = Math.Max(end, next - (next % plan.ChunkLength));
+                from = Math.Max(end, AlignToChunk(next));
+                cursorOffset = from;
             }
         }
     }
+
+    /// <returns>By partition. Partitions without a known log version are not cached.</returns>
+    private static Dictionary<int, ColumnCache.Log> OpenCachedLogs(Source source, ScanPlan plan, ILogReader logs)
+    {
+        var cachedLogs = new Dictionary<int, ColumnCache.Log>();
+        foreach (var spans in plan.Parts.SelectMany(part => part).GroupBy(span => span.Partition))
+        {
+            if (plan.Versions.TryGetValue(spans.Key, out var version))
+            {
+                var coveringSpan = spans.First() with { EndOffset = spans.Last().EndOffset };
+                cachedLogs.Add(spans.Key, logs.Cache.Open(source, coveringSpan, version));
+            }
+        }
+
+        return cachedLogs;
+    }
+
+    private long AlignToChunk(long offset) => offset - (offset % plan.ChunkLength);
+
+    private bool HasNeededColumns(Chunk chunk) => Array.TrueForAll(slots, slot => chunk.Columns[slot] is not null);
 }
