@@ -8,11 +8,11 @@ namespace Milena.Sql.Columns;
 /// <summary>Collects the values of one column of a chunk. A row may be set again.</summary>
 internal sealed class ColumnBuilder(Layout layout, int capacity)
 {
-    /// <summary>A text that is not found in so many slots enters the dictionary again. So collisions cannot make decoding slow.</summary>
+    /// <summary>After so many probes, a text is added to the dictionary again. This bounds the cost of collisions.</summary>
     private const int MaxProbes = 4;
 
-    /// <summary>In a key, a text of up to seven bytes stands itself, below its length. A longer one has this mark above its hash.</summary>
     private const ulong LongText = 0xFFUL << 56;
+    private const ulong FibonacciMultiplier = 0x9E37_79B9_7F4A_7C15;
 
     private readonly List<object> _dictionary = [];
 
@@ -28,9 +28,15 @@ internal sealed class ColumnBuilder(Layout layout, int capacity)
     /// <returns>False if the layout has no code for the value.</returns>
     public bool TrySet(int row, object? value)
     {
-        if (value is null || layout.Kind == ValueKind.Object)
+        if (value is null)
         {
-            Codes[row] = value is null ? Layout.Null : Add(value);
+            Codes[row] = Layout.Null;
+            return true;
+        }
+
+        if (layout.Kind == ValueKind.Object)
+        {
+            Codes[row] = Add(value);
             return true;
         }
 
@@ -41,19 +47,22 @@ internal sealed class ColumnBuilder(Layout layout, int capacity)
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void SetText(int row, ReadOnlySpan<byte> bytes, int length)
     {
-        var key = length < sizeof(ulong) && bytes.Length >= sizeof(ulong)
-            ? (BinaryPrimitives.ReadUInt64LittleEndian(bytes) & ((1UL << (8 * length)) - 1)) | ((ulong)(length + 1) << 56)
-            : LongText | HashOf(bytes[..length]);
-        var first = (int)((key * 0x9E37_79B9_7F4A_7C15) >> 40);
+        var key = ComputeTextKey(bytes, length);
+        var firstSlot = (int)((key * FibonacciMultiplier) >> 40);
         for (var probe = 0; probe < MaxProbes; probe++)
         {
-            ref var slot = ref _texts[(first + probe) & (_texts.Length - 1)];
+            ref var slot = ref _texts[(firstSlot + probe) & (_texts.Length - 1)];
             if (slot.Key == 0)
             {
                 slot = (key, Add(Encoding.UTF8.GetString(bytes[..length])));
             }
-            else if (slot.Key != key || (key >= LongText && !AreEqual(bytes[..length], (string)_dictionary[slot.Code])))
+            else if (slot.Key != key)
             {
+                continue;
+            }
+            else if (key >= LongText && !AreEqual(bytes[..length], (string)_dictionary[slot.Code]))
+            {
+                // Another text has the same hash.
                 continue;
             }
 
@@ -64,14 +73,34 @@ internal sealed class ColumnBuilder(Layout layout, int capacity)
         Codes[row] = Add(Encoding.UTF8.GetString(bytes[..length]));
     }
 
-    /// <summary>Returns the first rows, and begins again.</summary>
+    /// <summary>Packs the first rows, and resets the builder.</summary>
     public PackedColumn Take(int count)
     {
-        var column = new PackedColumn(new ColumnVector(layout, Codes, layout.Kind == ValueKind.Object ? [.. _dictionary] : null), count);
+        var dictionary = layout.Kind == ValueKind.Object ? _dictionary.ToArray() : null;
+        var column = new PackedColumn(new ColumnVector(layout, Codes, dictionary), count);
         _dictionary.Clear();
         Array.Clear(_texts);
         Bytes = 0;
         return column;
+    }
+
+    /// <remarks>
+    /// <code>
+    ///                      top byte     lower 7 bytes
+    /// text up to 7 bytes   length + 1   the text itself (if 8 bytes can be read)
+    /// any other text       0xFF         its hash
+    /// </code>
+    /// </remarks>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static ulong ComputeTextKey(ReadOnlySpan<byte> bytes, int length)
+    {
+        if (length < sizeof(ulong) && bytes.Length >= sizeof(ulong))
+        {
+            var textMask = (1UL << (8 * length)) - 1;
+            return (BinaryPrimitives.ReadUInt64LittleEndian(bytes) & textMask) | ((ulong)(length + 1) << 56);
+        }
+
+        return LongText | HashOf(bytes[..length]);
     }
 
     private static bool AreEqual(ReadOnlySpan<byte> utf8, string text) => Ascii.Equals(utf8, text) || Encoding.UTF8.GetString(utf8) == text;

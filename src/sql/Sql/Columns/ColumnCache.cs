@@ -40,7 +40,8 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
                     Close(log);
                 }
 
-                _logs[key] = log = new Log(definition, source.Topic, span.Partition, version);
+                log = new Log(definition, source.Topic, span.Partition, version);
+                _logs[key] = log;
             }
 
             log.OpenedAt = Stopwatch.GetTimestamp();
@@ -65,11 +66,11 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
     }
 
     /// <summary>Keeps a chunk if there is space.</summary>
-    /// <param name="began">
+    /// <param name="scanStartedAt">
     /// When the scan began, by <see cref="Stopwatch"/>. Chunks that were used since then stay. Otherwise a scan that is larger than the cache would
     /// drop each chunk just before its repetition needs it.
     /// </param>
-    public void Add(Log log, Chunk chunk, long began)
+    public void Add(Log log, Chunk chunk, long scanStartedAt)
     {
         lock (_gate)
         {
@@ -79,15 +80,25 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
             }
 
             var earlier = log.Chunks.GetValueOrDefault(chunk.FromOffset);
-            chunk = earlier is null ? chunk : chunk.With(earlier.Value.Chunk);
-            var bytes = chunk.Bytes;
-            var added = Math.Max(0, bytes - (earlier?.Value.Bytes ?? 0));
-            while (!Fits(added) && _entries.First is { } oldest && oldest != earlier && oldest.Value.UsedAt < began)
+            if (earlier is not null)
             {
+                chunk = chunk.With(earlier.Value.Chunk);
+            }
+
+            var bytes = chunk.Bytes;
+            var addedBytes = Math.Max(0, bytes - (earlier?.Value.Bytes ?? 0));
+            while (!Fits(addedBytes) && _entries.First is { } oldest)
+            {
+                var isInUse = oldest == earlier || oldest.Value.UsedAt >= scanStartedAt;
+                if (isInUse)
+                {
+                    break;
+                }
+
                 Remove(oldest);
             }
 
-            if (!Fits(added))
+            if (!Fits(addedBytes))
             {
                 return;
             }
@@ -110,7 +121,7 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
     {
         lock (_gate)
         {
-            _logs.Values.Where(log => topic is null || log.Topic == topic).ToList().ForEach(Close);
+            CloseLogs(log => topic is null || log.Topic == topic);
         }
     }
 
@@ -123,7 +134,7 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
                 Remove(oldest);
             }
 
-            _logs.Values.Where(log => log.Chunks.Count == 0 && Stopwatch.GetElapsedTime(log.OpenedAt) >= idle).ToList().ForEach(Close);
+            CloseLogs(log => log.Chunks.Count == 0 && Stopwatch.GetElapsedTime(log.OpenedAt) >= idle);
         }
     }
 
@@ -158,6 +169,14 @@ internal sealed class ColumnCache(ServiceMemory memory, long maxBytes) : ICache,
         _entries.Remove(node);
         node.Value.Log.Chunks.Remove(node.Value.Chunk.FromOffset);
         _reservation.Shrink(node.Value.Bytes);
+    }
+
+    private void CloseLogs(Func<Log, bool> shouldClose)
+    {
+        foreach (var log in _logs.Values.Where(shouldClose).ToList())
+        {
+            Close(log);
+        }
     }
 
     private void Close(Log log)

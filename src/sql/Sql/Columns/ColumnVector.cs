@@ -3,18 +3,30 @@ using System.Numerics;
 namespace Milena.Sql.Columns;
 
 /// <summary>The values of one column in a batch.</summary>
-/// <param name="Codes">From <see cref="Scratch"/>. Only the first, one for each row of the batch, mean something.</param>
+/// <param name="Codes">A buffer from <see cref="Scratch"/> with one code per row. The rest is undefined.</param>
 /// <param name="Dictionary">The values of the kind <see cref="ValueKind.Object"/>. They may repeat, and some may belong to no row.</param>
 internal sealed record ColumnVector(Layout Layout, long[] Codes, object[]? Dictionary = null)
 {
-    public object? this[int row] => Codes[row] == Layout.Null ? null : Dictionary?[Codes[row]] ?? Layout.Decode(Codes[row]);
+    public object? this[int row]
+    {
+        get
+        {
+            var code = Codes[row];
+            if (code == Layout.Null)
+            {
+                return null;
+            }
+
+            return Dictionary?[code] ?? Layout.Decode(code);
+        }
+    }
 
     /// <summary>Encodes boxed values in the layout of the first, if that holds all of them.</summary>
     /// <param name="indexes">For each row, an index into the values or <see cref="Layout.Null"/>. The result takes this array over.</param>
-    /// <param name="usual">The layout if there are no values.</param>
-    public static ColumnVector Of(List<object> values, long[] indexes, int count, Layout usual, Scratch scratch)
+    /// <param name="defaultLayout">The layout if there are no values.</param>
+    public static ColumnVector Of(List<object> values, long[] indexes, int count, Layout defaultLayout, Scratch scratch)
     {
-        var layout = values.Count == 0 ? usual : Layout.Of(values[0]);
+        var layout = values.Count == 0 ? defaultLayout : Layout.Of(values[0]);
         var codes = scratch.Rent(values.Count);
         var fits = layout.Kind != ValueKind.Object;
         for (var i = 0; fits && i < values.Count; i++)
@@ -29,7 +41,10 @@ internal sealed record ColumnVector(Layout Layout, long[] Codes, object[]? Dicti
 
         foreach (ref var index in indexes.AsSpan(0, count))
         {
-            index = index == Layout.Null ? index : codes[index];
+            if (index != Layout.Null)
+            {
+                index = codes[index];
+            }
         }
 
         return new ColumnVector(layout, indexes);
@@ -70,18 +85,22 @@ internal sealed class Scratch(MemoryAccount memory) : IDisposable
 
     /// <summary>Counts boxed values that were computed for the current batch.</summary>
     /// <exception cref="SqlException">The budget lacks the bytes.</exception>
-    public void Count(long bytes) => _values.Fit(_valueBytes += bytes);
+    public void Count(long bytes)
+    {
+        _valueBytes += bytes;
+        _values.Fit(_valueBytes);
+    }
 
     /// <summary>Takes back the buffers that were rented since <see cref="Used"/> had a value, except for one.</summary>
     public void Release(int used, long[]? kept = null)
     {
         var index = kept is null ? -1 : _buffers.IndexOf(kept, used, Used - used);
+        Used = used;
         if (index >= 0)
         {
             (_buffers[used], _buffers[index]) = (_buffers[index], _buffers[used]);
+            Used++;
         }
-
-        Used = index >= 0 ? used + 1 : used;
     }
 
     public void Reset()

@@ -40,7 +40,8 @@ internal sealed class RecordCounter : IChunkDecoder
     {
         var header = batch.Header;
         var records = batch.Records;
-        if (!records.IsEmpty && header.BaseOffset >= _nextOffset && header.NextOffset <= _span.EndOffset)
+        var isWithinChunk = !records.IsEmpty && header.BaseOffset >= _nextOffset && header.NextOffset <= _span.EndOffset;
+        if (isWithinChunk)
         {
             _count += header.RecordCount;
             position = records.Length;
@@ -59,7 +60,11 @@ internal sealed class RecordCounter : IChunkDecoder
                 return true;
             }
 
-            _count += offset >= _nextOffset ? 1 : 0;
+            if (offset >= _nextOffset)
+            {
+                _count++;
+            }
+
             position = record.End;
         }
 

@@ -29,7 +29,7 @@ internal interface IBatchCursor : IAsyncDisposable
 /// <param name="Versions">For each partition that may be cached: while its version stays, records are removed only from its start.</param>
 internal sealed record ScanPlan(List<List<OffsetSpan>> Parts, int ChunkLength, IReadOnlyDictionary<int, LogVersion> Versions);
 
-/// <summary>A record batch, or only the news that the position has moved.</summary>
+/// <summary>A record batch. One without records only reports that the position has advanced.</summary>
 /// <param name="Records">Not compressed. Empty if there are none to read.</param>
 /// <param name="NextOffset">All records below this offset were returned.</param>
 internal readonly record struct StoredBatch(RecordBatchHeader Header, ReadOnlyMemory<byte> Records, long NextOffset)

@@ -3,7 +3,9 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Columns;
 
-/// <summary>The held side of a hash join, as columns. Rows with equal keys form a chain in their order. Thread-safe once it is built.</summary>
+/// <summary>
+/// The build side of a hash join, as columns. Rows with equal keys form a chain in their order. Thread-safe once built.
+/// </summary>
 internal sealed class JoinTable
 {
     /// <summary>Up to so many different texts of a column are kept once, and all batches share them as their dictionary.</summary>
@@ -35,7 +37,7 @@ internal sealed class JoinTable
     /// <summary>False if the keys need the row path. Only <see cref="Rows"/> works then.</summary>
     public bool IsIndexed { get; }
 
-    /// <summary>Reads one part of the held side into memory.</summary>
+    /// <summary>Reads one part of the build side into memory.</summary>
     public static async Task<List<Piece>> CollectAsync(IAsyncEnumerable<Batch> batches, Run.Holding held, Run run)
     {
         using var scratch = new Scratch(run.Memory);
@@ -46,39 +48,47 @@ internal sealed class JoinTable
         {
             if (batch is ColumnBatch columns)
             {
-                KeepRows();
-                Keep(columns);
+                FlushRows();
+                AddPiece(columns);
                 continue;
             }
 
             await foreach (var row in batch.ReadRows())
             {
                 rows.Add(row);
-                if ((bytes += Sizes.Of(row)) > BytesPerPiece || rows.Count == RowsPerPiece)
+                bytes += Sizes.Of(row);
+                if (bytes > BytesPerPiece || rows.Count == RowsPerPiece)
                 {
-                    KeepRows();
+                    FlushRows();
                 }
             }
         }
 
-        KeepRows();
+        FlushRows();
         return pieces;
 
-        void KeepRows()
+        void FlushRows()
         {
             if (rows.Count > 0)
             {
                 scratch.Reset();
-                Keep(ColumnBatch.Of(rows, scratch));
+                AddPiece(ColumnBatch.Of(rows, scratch));
                 rows.Clear();
                 bytes = 0;
             }
         }
 
-        void Keep(ColumnBatch batch)
+        void AddPiece(ColumnBatch batch)
         {
-            var packed = Array.ConvertAll(
-                batch.Columns, column => column is null ? null : new PackedColumn(WithoutUnused(column, batch), batch.Count));
+            var packed = new PackedColumn?[batch.Columns.Length];
+            for (var i = 0; i < packed.Length; i++)
+            {
+                if (batch.Columns[i] is { } vector)
+                {
+                    packed[i] = new PackedColumn(WithoutUnused(vector, batch), batch.Count);
+                }
+            }
+
             held.AddRows(batch.Count, Sizes.Entry + packed.Sum(column => sizeof(long) + (column?.Bytes ?? 0)));
             pieces.Add(new Piece(packed, batch.Count));
         }
@@ -86,15 +96,16 @@ internal sealed class JoinTable
 
     public IEnumerable<object?[]> Rows() => Enumerable.Range(0, _count).Select(row => Array.ConvertAll(_columns, column => column?[row]));
 
-    /// <returns>For each row of a batch, its first partner or -1; null if the batch must take the row path.</returns>
+    /// <returns>For each row of a batch, its first match or -1; null if the batch must take the row path.</returns>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public long[]? Find(ColumnBatch batch, VectorFunction[] keys)
     {
-        if (!IsIndexed || Evaluate(keys, batch) is not var (values, ids))
+        if (!IsIndexed || Evaluate(keys, batch) is not { } values)
         {
             return null;
         }
 
+        var ids = RentZeroedIds(batch);
         for (var i = 0; i < values.Length; i++)
         {
             _tables[i].Find(values[i], batch, ids);
@@ -108,24 +119,26 @@ internal sealed class JoinTable
         return ids;
     }
 
-    /// <summary>Joins the rows of a batch with their partners.</summary>
-    /// <param name="partners">From <see cref="Find"/>.</param>
-    /// <param name="keepsAll">Whether a row without a partner is joined with nulls.</param>
+    /// <summary>Joins the rows of a probe batch with their matches.</summary>
+    /// <param name="matches">From <see cref="Find"/>.</param>
+    /// <param name="keepsAll">Whether a row without a match is joined with nulls.</param>
     /// <param name="scratch">For the results.</param>
-    public IEnumerable<ColumnBatch> Join(ColumnBatch batch, long[] partners, bool isLeft, bool keepsAll, Scratch scratch)
+    public IEnumerable<ColumnBatch> Join(ColumnBatch batch, long[] matches, bool isLeft, bool keepsAll, Scratch scratch)
     {
-        for (var row = 0; row < batch.Count;)
+        var row = 0;
+        while (row < batch.Count)
         {
             scratch.Reset();
             var capacity = Math.Max(batch.Count, Math.Min(_count, ColumnBatch.MaxCount));
-            var streamedRows = scratch.Rent(capacity);
-            var heldRows = scratch.Rent(capacity);
-            var count = Pair(partners.AsSpan(0, batch.Count), ref row, keepsAll, streamedRows.AsSpan(0, capacity), heldRows);
+            var probeRows = scratch.Rent(capacity);
+            var buildRows = scratch.Rent(capacity);
+            var count = Pair(matches.AsSpan(0, batch.Count), ref row, keepsAll, probeRows.AsSpan(0, capacity), buildRows);
             if (count > 0)
             {
-                var streamed = batch.Columns.Select(column => Gather(column, streamedRows, count, scratch));
-                var held = _columns.Select(column => Gather(column, heldRows, count, scratch));
-                yield return new ColumnBatch(isLeft ? [.. held, .. streamed] : [.. streamed, .. held], count, scratch);
+                var probeColumns = batch.Columns.Select(column => Gather(column, probeRows, count, scratch));
+                var buildColumns = _columns.Select(column => Gather(column, buildRows, count, scratch));
+                ColumnVector?[] columns = isLeft ? [.. buildColumns, .. probeColumns] : [.. probeColumns, .. buildColumns];
+                yield return new ColumnBatch(columns, count, scratch);
             }
         }
     }
@@ -139,18 +152,18 @@ internal sealed class JoinTable
 
         var codes = scratch.Rent(count);
         Kernels.Gather(column.Codes, rows.AsSpan(0, count), codes);
-        if (column.Dictionary is not { Length: > ColumnBatch.MaxCount } all)
+        if (column.Dictionary is not { Length: > ColumnBatch.MaxCount } fullDictionary)
         {
             return column with { Codes = codes };
         }
 
-        // Later steps take time for each entry of a dictionary.
+        // Keep only the entries of these rows, because later steps take time for each entry of a dictionary.
         var dictionary = new List<object>();
         foreach (ref var code in codes.AsSpan(0, count))
         {
             if (code != Layout.Null)
             {
-                dictionary.Add(all[code]);
+                dictionary.Add(fullDictionary[code]);
                 code = dictionary.Count - 1;
             }
         }
@@ -158,64 +171,79 @@ internal sealed class JoinTable
         return new ColumnVector(default, codes, [.. dictionary]);
     }
 
-    /// <summary>Lets go of the values of rows that a filter has removed.</summary>
+    /// <summary>Drops the dictionary entries of rows that a filter has removed.</summary>
     private static ColumnVector WithoutUnused(ColumnVector column, ColumnBatch batch)
     {
-        if (column.Dictionary is not { } all)
+        if (column.Dictionary is not { } fullDictionary)
         {
             return column;
         }
 
         var codes = batch.Rent();
-        var places = batch.Scratch.Rent(all.Length);
+        var newCodes = batch.Scratch.Rent(fullDictionary.Length);
         var used = new List<object>();
-        places.AsSpan(0, all.Length).Fill(-1);
+        newCodes.AsSpan(0, fullDictionary.Length).Fill(-1);
         for (var row = 0; row < batch.Count; row++)
         {
             var code = column.Codes[row];
-            if (code != Layout.Null && places[code] < 0)
+            if (code != Layout.Null && newCodes[code] < 0)
             {
-                places[code] = used.Count;
-                used.Add(all[code]);
+                newCodes[code] = used.Count;
+                used.Add(fullDictionary[code]);
             }
 
-            codes[row] = code == Layout.Null ? code : places[code];
+            codes[row] = code == Layout.Null ? code : newCodes[code];
         }
 
         return new ColumnVector(default, codes, [.. used]);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private int Pair(Span<long> partners, ref int row, bool keepsAll, Span<long> streamedRows, long[] heldRows)
+    private int Pair(Span<long> matches, ref int row, bool keepsAll, Span<long> probeRows, long[] buildRows)
     {
         var count = 0;
-        while (row < partners.Length && count < streamedRows.Length)
+        while (row < matches.Length && count < probeRows.Length)
         {
-            var partner = partners[row];
-            if (partner >= 0 || keepsAll)
+            var match = matches[row];
+            if (match >= 0 || keepsAll)
             {
-                streamedRows[count] = row;
-                heldRows[count++] = partner;
+                probeRows[count] = row;
+                buildRows[count] = match;
+                count++;
             }
 
-            partners[row] = partner < 0 ? -1 : _next[partner];
-            row += partners[row] < 0 ? 1 : 0;
+            // Stay on this probe row until its chain of matches ends.
+            matches[row] = match < 0 ? -1 : _next[match];
+            row += matches[row] < 0 ? 1 : 0;
         }
 
         return count;
     }
 
-    /// <returns>The keys of a batch, and a zero for each row.</returns>
-    private (ColumnVector[] Values, long[] Ids)? Evaluate(VectorFunction[] keys, ColumnBatch batch)
+    /// <returns>Null if the keys need the row path.</returns>
+    private ColumnVector[]? Evaluate(VectorFunction[] keys, ColumnBatch batch)
     {
-        if (BatchSteps.Evaluate(keys, batch) is not { } values || !values.Zip(_tables).All(key => key.Second.Accepts(key.First)))
+        if (BatchSteps.Evaluate(keys, batch) is not { } values)
         {
             return null;
         }
 
+        foreach (var (column, table) in values.Zip(_tables))
+        {
+            if (!table.Accepts(column))
+            {
+                return null;
+            }
+        }
+
+        return values;
+    }
+
+    private static long[] RentZeroedIds(ColumnBatch batch)
+    {
         var ids = batch.Rent();
         ids.AsSpan(0, batch.Count).Clear();
-        return (values, ids);
+        return ids;
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -228,12 +256,14 @@ internal sealed class JoinTable
         {
             cancellation.ThrowIfCancellationRequested();
             scratch.Reset();
-            var batch = new ColumnBatch(Array.ConvertAll(piece.Columns, column => column?.Unpack(0, piece.Count, scratch)), piece.Count, scratch);
-            if (Evaluate(keys, batch) is not var (values, ids))
+            var columns = Array.ConvertAll(piece.Columns, column => column?.Unpack(0, piece.Count, scratch));
+            var batch = new ColumnBatch(columns, piece.Count, scratch);
+            if (Evaluate(keys, batch) is not { } values)
             {
                 return false;
             }
 
+            var ids = RentZeroedIds(batch);
             for (var i = 0; i < values.Length; i++)
             {
                 _tables[i].Add(values[i], batch, ids);
@@ -241,7 +271,8 @@ internal sealed class JoinTable
 
             for (var row = piece.Count - 1; row >= 0; row--)
             {
-                _next[--end] = _first[ids[row]];
+                end--;
+                _next[end] = _first[ids[row]];
                 _first[ids[row]] = end;
             }
         }
@@ -257,8 +288,10 @@ internal sealed class JoinTable
             return null;
         }
 
-        var layout = layouts is [var only] ? only : default;
-        held.Grow((layouts.Count == 1 ? sizeof(long) : Sizes.Entry) * (long)_count);
+        // Pieces with different layouts are merged as boxed values.
+        var layout = layouts.Count == 1 ? layouts[0] : new Layout(ValueKind.Object);
+        var bytesPerRow = layouts.Count == 1 ? sizeof(long) : Sizes.Entry;
+        held.Grow(bytesPerRow * (long)_count);
         var codes = new long[_count];
         var start = 0;
         var dictionary = new List<object>();
@@ -275,16 +308,24 @@ internal sealed class JoinTable
             }
 
             values.Codes.AsSpan(0, piece.Count).CopyTo(target);
-            var places = values.Dictionary is null ? null : Array.ConvertAll(values.Dictionary, PlaceOf);
-            foreach (ref var code in layout.Kind == ValueKind.Object ? target : [])
+            if (layout.Kind != ValueKind.Object)
             {
-                code = code == Layout.Null ? code : places?[code] ?? PlaceOf(values.Layout.Decode(code));
+                continue;
+            }
+
+            var newCodes = values.Dictionary is null ? null : Array.ConvertAll(values.Dictionary, AddToDictionary);
+            foreach (ref var code in target)
+            {
+                if (code != Layout.Null)
+                {
+                    code = newCodes is null ? AddToDictionary(values.Layout.Decode(code)) : newCodes[code];
+                }
             }
         }
 
         return new ColumnVector(layout, codes, layout.Kind == ValueKind.Object ? [.. dictionary] : null);
 
-        int PlaceOf(object value)
+        int AddToDictionary(object value)
         {
             if (value is string text && dictionary.Count < MaxSharedTexts && !texts.TryAdd(text, dictionary.Count))
             {
@@ -296,6 +337,6 @@ internal sealed class JoinTable
         }
     }
 
-    /// <summary>Some held rows.</summary>
+    /// <summary>Consecutive rows of the build side.</summary>
     internal sealed record Piece(PackedColumn?[] Columns, int Count);
 }

@@ -27,9 +27,11 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
     /// <summary>A double holds every number with so many digits, and each power of ten up to it. So their quotient is rounded correctly.</summary>
     private const int ExactDigits = 15;
 
+    private const int VectorBytes = 16;
+
     private const int Declined = -1;
 
-    /// <summary>A shape moves forward each time it fits.</summary>
+    /// <summary>The learned shapes. Each match moves a shape one place towards the front.</summary>
     private readonly List<JsonShape> _shapes = [];
     private int _credit = MaxShapes * MissesPerShape;
     private byte[] _padded = [];
@@ -39,8 +41,17 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool TryRead(ReadOnlySpan<byte> bytes, int length, int row)
     {
-        bytes = bytes.Length - length >= Slack ? bytes : Pad(bytes[..length]);
-        return (_shapes.Count > 0 && TryRead(_shapes[0], bytes, length, row)) || TryOtherShapes(bytes, length, row);
+        if (bytes.Length - length < Slack)
+        {
+            bytes = Pad(bytes[..length]);
+        }
+
+        if (_shapes.Count > 0 && TryRead(_shapes[0], bytes, length, row))
+        {
+            return true;
+        }
+
+        return TryOtherShapes(bytes, length, row);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -86,9 +97,9 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         return at <= length;
     }
 
-    /// <summary>Passes the plainest values of columns that are not needed: numbers without sign and exponent, and ASCII without escapes.</summary>
+    /// <summary>Skips simple values of unneeded columns: numbers without sign or exponent, and unescaped ASCII.</summary>
     /// <remarks>It makes no call and builds no value, so its variables stay in registers.</remarks>
-    /// <returns>The first step that it has not passed, and where that begins; null after the last.</returns>
+    /// <returns>The first step that was not skipped, and its position. The step is null after the last.</returns>
     [MethodImpl(MethodImplOptions.AggressiveOptimization | MethodImplOptions.NoInlining)]
     private static (JsonStep? Step, int At) Skip(JsonStep? step, ref byte first, int at, int length)
     {
@@ -97,16 +108,31 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             var end = at + step.Length;
             if (step.Value == JsonValue.Text)
             {
-                if (ByteAt(ref first, end) != '"' || (end = FindStop(ref first, end + 1, length)) >= length || ByteAt(ref first, end++) != '"')
+                if (ByteAt(ref first, end) != '"')
                 {
                     break;
                 }
+
+                end = FindStop(ref first, end + 1, length);
+                if (end >= length || ByteAt(ref first, end) != '"')
+                {
+                    break;
+                }
+
+                end++;
             }
             else if (step.Value != JsonValue.None)
             {
-                var others = NonDigits(ref first, end);
-                var digits = BitOperations.TrailingZeroCount(others);
-                if ((uint)(digits - 1) >= step.PlainDigits || (ByteAt(ref first, end) == '0' && digits > 1))
+                var nonDigits = NonDigits(ref first, end);
+                var digits = BitOperations.TrailingZeroCount(nonDigits);
+                // The unsigned comparison also rejects a count of 0.
+                if ((uint)(digits - 1) >= step.PlainDigits)
+                {
+                    break;
+                }
+
+                // JSON allows no leading zero.
+                if (ByteAt(ref first, end) == '0' && digits > 1)
                 {
                     break;
                 }
@@ -114,10 +140,16 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
                 end += digits;
                 if (ByteAt(ref first, end) != step.Follower)
                 {
-                    // A count that stops at the end of the 16 bytes finds a digit in place of the follower.
-                    var places = BitOperations.TrailingZeroCount(others & (others - 1)) - digits - 1;
-                    if (ByteAt(ref first, end) != '.' || (uint)(places - 1) >= step.PlainPlaces
-                        || ByteAt(ref first, end += places + 1) != step.Follower)
+                    // The fraction ends at the second non-digit.
+                    var places = BitOperations.TrailingZeroCount(nonDigits & (nonDigits - 1)) - digits - 1;
+                    if (ByteAt(ref first, end) != '.' || (uint)(places - 1) >= step.PlainPlaces)
+                    {
+                        break;
+                    }
+
+                    // If the fraction continues beyond the loaded vector, this finds a digit instead of the follower.
+                    end += places + 1;
+                    if (ByteAt(ref first, end) != step.Follower)
                     {
                         break;
                     }
@@ -140,10 +172,12 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
     {
         while (true)
         {
-            // As signed numbers, the bytes beyond ASCII are below the space too.
             var next = Load(ref first, at);
-            var stops = (Vector128.Equals(next, Vector128.Create((byte)'"')) | Vector128.Equals(next, Vector128.Create((byte)'\\'))
-                | Vector128.LessThan(next.AsSByte(), Vector128.Create((sbyte)' ')).AsByte()).ExtractMostSignificantBits();
+            var quotes = Vector128.Equals(next, Vector128.Create((byte)'"'));
+            var backslashes = Vector128.Equals(next, Vector128.Create((byte)'\\'));
+            // As signed numbers, the bytes beyond ASCII are below the space too.
+            var controlOrNonAscii = Vector128.LessThan(next.AsSByte(), Vector128.Create((sbyte)' ')).AsByte();
+            var stops = (quotes | backslashes | controlOrNonAscii).ExtractMostSignificantBits();
             if (stops != 0 || at >= length)
             {
                 return at + BitOperations.TrailingZeroCount(stops);
@@ -161,14 +195,18 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
 
     /// <summary>A bit for each of 16 bytes that is no digit, and all bits above them.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static uint NonDigits(ref byte first, int at) =>
-        ~Vector128.LessThan((Load(ref first, at) + Vector128.Create((byte)(128 - '0'))).AsSByte(), Vector128.Create((sbyte)(10 - 128)))
-            .ExtractMostSignificantBits();
+    private static uint NonDigits(ref byte first, int at)
+    {
+        // Maps '0' to '9' onto the ten smallest signed bytes, so that one comparison finds them.
+        var shifted = (Load(ref first, at) + Vector128.Create((byte)(128 - '0'))).AsSByte();
+        var digits = Vector128.LessThan(shifted, Vector128.Create((sbyte)(10 - 128)));
+        return ~digits.ExtractMostSignificantBits();
+    }
 
     /// <summary>Whether the digits before a point are valid JSON, and were counted to their end.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static bool IsWhole(ref byte first, int at, int digits) =>
-        (uint)(digits - 1) < 15 && ((ByteAt(ref first, at) != '0') | (digits == 1));
+        (uint)(digits - 1) < VectorBytes - 1 && ((ByteAt(ref first, at) != '0') | (digits == 1));
 
     /// <summary>Whether a number ends with this byte. Which bytes may follow a value is for the next step to check.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -176,9 +214,17 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
 
     /// <param name="digits">1 to 16.</param>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static long Parse(ref byte first, int at, int digits) => digits <= 8
-        ? ParseEight(ref first, at, digits)
-        : (ParseEight(ref first, at, digits - 8) * 100_000_000) + ParseEight(ref first, at + digits - 8, 8);
+    private static long Parse(ref byte first, int at, int digits)
+    {
+        if (digits <= 8)
+        {
+            return ParseEight(ref first, at, digits);
+        }
+
+        var high = ParseEight(ref first, at, digits - 8);
+        var low = ParseEight(ref first, at + digits - 8, 8);
+        return (high * 100_000_000) + low;
+    }
 
     /// <summary>Adds neighbouring digits, then pairs, then groups of four. The shift drops the bytes after the number, and brings in zeros.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -222,34 +268,46 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             at++;
         }
 
-        var others = NonDigits(ref first, at);
-        var digits = BitOperations.TrailingZeroCount(others);
+        var nonDigits = NonDigits(ref first, at);
+        var digits = BitOperations.TrailingZeroCount(nonDigits);
         var length = digits;
         var places = 0;
         if (ByteAt(ref first, at + digits) == '.')
         {
-            length = BitOperations.TrailingZeroCount(others & (others - 1));
+            length = BitOperations.TrailingZeroCount(nonDigits & (nonDigits - 1));
             places = length - digits - 1;
-            if (places == 0 || length > 15)
+            if (places == 0 || length >= VectorBytes)
             {
                 return Declined;
             }
         }
 
-        if (!IsWhole(ref first, at, digits) || places > step.Scale || !EndsNumber(ByteAt(ref first, at + length))
-            || (digits > step.WholeDigits && (ByteAt(ref first, at) != '0' || step.WholeDigits < 0)))
+        if (!IsWhole(ref first, at, digits) || places > step.Scale || !EndsNumber(ByteAt(ref first, at + length)))
         {
             return Declined;
+        }
+
+        if (digits > step.WholeDigits)
+        {
+            // A lone zero also fits a type without digits before the point, such as DECIMAL(2, 2).
+            var isFittingZero = ByteAt(ref first, at) == '0' && step.WholeDigits >= 0;
+            if (!isFittingZero)
+            {
+                return Declined;
+            }
         }
 
         if (step.Builder is { } builder)
         {
             var fraction = places == 0 ? 0 : Parse(ref first, at + digits + 1, places) * Layout.Powers[step.Scale - places];
-            var size = (Parse(ref first, at, digits) * Layout.Powers[step.Scale]) + fraction;
-            builder.Codes[row] = sign * size;
+            var magnitude = (Parse(ref first, at, digits) * Layout.Powers[step.Scale]) + fraction;
+            builder.Codes[row] = sign * magnitude;
 
-            // A decimal keeps the sign of a zero.
-            return sign < 0 && size == 0 ? Declined : at + length;
+            if (sign < 0 && magnitude == 0)
+            {
+                // A decimal keeps the sign of a zero, which a code cannot represent.
+                return Declined;
+            }
         }
 
         return at + length;
@@ -259,15 +317,26 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
     private static int ReadDouble(ReadOnlySpan<byte> bytes, int start, ColumnBuilder? builder, int row)
     {
         ref var first = ref MemoryMarshal.GetReference(bytes);
-        var at = start + (bytes[start] == '-' ? 1 : 0);
+        var isNegative = bytes[start] == '-';
+        var at = isNegative ? start + 1 : start;
         var digits = BitOperations.TrailingZeroCount(NonDigits(ref first, at));
         var end = at + digits;
         var places = 0;
         if (bytes[end] == '.')
         {
             places = BitOperations.TrailingZeroCount(NonDigits(ref first, end + 1));
-            places += places == 16 ? BitOperations.TrailingZeroCount(NonDigits(ref first, end + 17)) : 0;
-            end += places is 0 or 32 ? 0 : places + 1;
+            if (places == VectorBytes)
+            {
+                places += BitOperations.TrailingZeroCount(NonDigits(ref first, end + 1 + VectorBytes));
+            }
+
+            // The fraction is empty, or may continue beyond both vectors.
+            if (places is 0 or 2 * VectorBytes)
+            {
+                return Declined;
+            }
+
+            end += places + 1;
         }
 
         if (!IsWhole(ref first, at, digits) || !EndsNumber(bytes[end]))
@@ -280,11 +349,19 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             return end;
         }
 
-        var size = digits + places > ExactDigits
-            ? double.Parse(bytes[at..end], System.Globalization.CultureInfo.InvariantCulture)
-            : ((Parse(ref first, at, digits) * Layout.Powers[places]) + (places == 0 ? 0 : Parse(ref first, end - places, places)))
-                / (double)Layout.Powers[places];
-        builder.Codes[row] = Layout.CodeOf(at > start ? -size : size);
+        double magnitude;
+        if (digits + places > ExactDigits)
+        {
+            magnitude = double.Parse(bytes[at..end], System.Globalization.CultureInfo.InvariantCulture);
+        }
+        else
+        {
+            var fraction = places == 0 ? 0 : Parse(ref first, end - places, places);
+            var unscaled = (Parse(ref first, at, digits) * Layout.Powers[places]) + fraction;
+            magnitude = unscaled / (double)Layout.Powers[places];
+        }
+
+        builder.Codes[row] = Layout.CodeOf(isNegative ? -magnitude : magnitude);
         return builder.Codes[row] == Layout.Null ? Declined : end;
     }
 
@@ -292,15 +369,25 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
     private static int ReadText(ReadOnlySpan<byte> bytes, int at, int length, ColumnBuilder? builder, int row)
     {
         ref var first = ref MemoryMarshal.GetReference(bytes);
-        if (ByteAt(ref first, at++) != '"')
+        if (ByteAt(ref first, at) != '"')
         {
             return Declined;
         }
 
+        at++;
         var end = FindStop(ref first, at, length);
-        if (end >= length || (ByteAt(ref first, end) != '"' && (end = FindEndOfUnicode(bytes[..length], end)) < 0))
+        if (end >= length)
         {
             return Declined;
+        }
+
+        if (ByteAt(ref first, end) != '"')
+        {
+            end = FindEndOfUnicode(bytes[..length], end);
+            if (end < 0)
+            {
+                return Declined;
+            }
         }
 
         builder?.SetText(row, bytes[at..], end - at);
@@ -311,17 +398,31 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
     private static int FindEndOfUnicode(ReadOnlySpan<byte> json, int at)
     {
         var length = json[at..].IndexOfAny((byte)'"', (byte)'\\');
-        return length > 0 && json[at + length] == '"' && !json.Slice(at, length).ContainsAnyInRange((byte)0, (byte)0x1F)
-            && Utf8.IsValid(json.Slice(at, length))
-            ? at + length
-            : Declined;
+        if (length <= 0 || json[at + length] != '"')
+        {
+            return Declined;
+        }
+
+        var text = json.Slice(at, length);
+        var hasControlCharacters = text.ContainsAnyInRange((byte)0, (byte)0x1F);
+        if (hasControlCharacters || !Utf8.IsValid(text))
+        {
+            return Declined;
+        }
+
+        return at + length;
     }
 
     private static int ReadBoolean(ReadOnlySpan<byte> bytes, int at, ColumnBuilder? builder, int row)
     {
         var isTrue = bytes[at..].StartsWith("true"u8);
         builder?.Codes[row] = isTrue ? 1 : 0;
-        return isTrue ? at + "true".Length : bytes[at..].StartsWith("false"u8) ? at + "false".Length : Declined;
+        if (isTrue)
+        {
+            return at + "true".Length;
+        }
+
+        return bytes[at..].StartsWith("false"u8) ? at + "false".Length : Declined;
     }
 
     /// <summary>Reads null, and with the general reader any other value.</summary>
@@ -348,7 +449,18 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             var isNested = reader.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray;
             var value = SqlJsonCodec.Read(ref reader, step.Type);
             var end = (int)reader.BytesConsumed;
-            return (isNested && rest[..end].IndexOf("\\u"u8) >= 0) || step.Builder?.TrySet(row, value) == false ? Declined : at + end;
+            var hasNestedUnicodeEscape = isNested && rest[..end].IndexOf("\\u"u8) >= 0;
+            if (hasNestedUnicodeEscape)
+            {
+                return Declined;
+            }
+
+            if (step.Builder is { } builder && !builder.TrySet(row, value))
+            {
+                return Declined;
+            }
+
+            return at + end;
         }
         catch (Exception e) when (!FailureClassifier.IsTransient(e))
         {
@@ -379,7 +491,8 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
             }
         }
 
-        if (++_credit < MissesPerShape)
+        _credit++;
+        if (_credit < MissesPerShape)
         {
             return false;
         }
@@ -391,7 +504,11 @@ internal sealed class JsonScanner(IReadOnlyList<Column> columns, ColumnBuilder?[
         }
 
         _shapes.Insert(0, shape);
-        _shapes.RemoveRange(Math.Min(MaxShapes, _shapes.Count), Math.Max(0, _shapes.Count - MaxShapes));
+        if (_shapes.Count > MaxShapes)
+        {
+            _shapes.RemoveAt(MaxShapes);
+        }
+
         return true;
     }
 }

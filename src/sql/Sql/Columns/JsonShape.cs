@@ -55,7 +55,8 @@ internal sealed class JsonStep
     public void Precede(JsonStep? next)
     {
         const int maxDigits = 15;
-        (Next, Follower) = (next, next?.Text[0] ?? 0);
+        Next = next;
+        Follower = next?.Text[0] ?? 0;
         IsSkippable = Builder is null && Value is not (JsonValue.Boolean or JsonValue.Other);
         PlainDigits = (uint)Math.Clamp(WholeDigits, 0, maxDigits);
         PlainPlaces = (uint)(Value == JsonValue.Double ? maxDigits : Scale);
@@ -79,7 +80,7 @@ internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            // The general reader gets the record, and finds the same.
+            // The general reader then reads the record, and reports the same error.
             return null;
         }
     }
@@ -93,19 +94,30 @@ internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
         }
 
         var steps = new List<JsonStep>();
-        var found = new HashSet<int>();
+        var foundColumns = new HashSet<int>();
         var end = 0;
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
-            var column = reader.ValueIsEscaped ? -1 : FindColumn(reader.GetString()!, columns);
-            if (reader.ValueIsEscaped || (column >= 0 && !found.Add(column)) || !reader.Read()
-                || !TryAddText(json[end..(int)reader.TokenStartIndex], steps))
+            if (reader.ValueIsEscaped)
+            {
+                return null;
+            }
+
+            var column = FindColumn(reader.GetString()!, columns);
+            var isDuplicate = column >= 0 && foundColumns.Contains(column);
+            if (isDuplicate || !reader.Read() || !TryAddText(json[end..(int)reader.TokenStartIndex], steps))
             {
                 return null;
             }
 
             var step = steps[^1];
-            (step.Type, step.Builder) = column < 0 ? default : (columns[column].Type, builders[column]);
+            if (column >= 0)
+            {
+                foundColumns.Add(column);
+                step.Type = columns[column].Type;
+                step.Builder = builders[column];
+            }
+
             (step.Value, step.WholeDigits, step.Scale) = ValueOf(step.Type, reader.TokenType);
             reader.Skip();
             end = (int)reader.BytesConsumed;
@@ -122,25 +134,31 @@ internal sealed record JsonShape(JsonStep First, ColumnBuilder[] Missing)
             steps[index].Precede(steps.ElementAtOrDefault(index + 1));
         }
 
-        return new JsonShape(steps[0], [.. builders.Where((_, column) => !found.Contains(column)).OfType<ColumnBuilder>()]);
+        return new JsonShape(steps[0], [.. builders.Where((_, column) => !foundColumns.Contains(column)).OfType<ColumnBuilder>()]);
     }
 
     /// <summary>As <see cref="JsonFormat"/> does: by the exact name, or else by the name in upper case.</summary>
     private static int FindColumn(string name, List<Column> columns)
     {
-        var upper = name.ToUpperInvariant();
         var exact = columns.FindIndex(column => column.Name == name);
-        return exact >= 0 ? exact : columns.FindIndex(column => column.Name == upper && column.Name == column.Name.ToUpperInvariant());
+        if (exact >= 0)
+        {
+            return exact;
+        }
+
+        var upper = name.ToUpperInvariant();
+        return columns.FindIndex(column => column.Name == upper && column.Name == column.Name.ToUpperInvariant());
     }
 
     private static bool TryAddText(ReadOnlySpan<byte> text, List<JsonStep> steps)
     {
         Span<byte> padded = stackalloc byte[Vector128<byte>.Count];
-        for (; text.Length > 0 && steps.Count < MaxSteps; text = text[steps[^1].Length..])
+        while (text.Length > 0 && steps.Count < MaxSteps)
         {
             var length = Math.Min(text.Length, padded.Length);
             text[..length].CopyTo(padded);
             steps.Add(new JsonStep { Text = Vector128.Create<byte>(padded), Mask = (1u << length) - 1, Length = length });
+            text = text[length..];
         }
 
         return text.IsEmpty;

@@ -19,43 +19,58 @@ internal static class Kernels
     /// <param name="sign">=, &lt;&gt;, &lt;, &lt;=, &gt; or &gt;=.</param>
     public static ColumnVector? Compare(string sign, ColumnVector left, ColumnVector right, ColumnBatch batch)
     {
-        if (Align(left, right, batch) is not var (first, second))
+        if (Align(left, right, batch) is not { } aligned)
         {
             return null;
         }
 
+        // All six comparisons reduce to = and <, by swapping the operands and negating the result.
+        var (first, second) = aligned;
         if (sign is ">" or "<=")
         {
             (first, second) = (second, first);
         }
 
-        var holds = sign is "=" or "<>" ? Map<Strict<Equal>>(first, second, Layout.Boolean, batch)
-            : first.Layout.Kind == ValueKind.Double ? Map<Strict<LessDouble>>(first, second, Layout.Boolean, batch)
-            : Map<Strict<Less>>(first, second, Layout.Boolean, batch);
-        return sign is "=" or "<" or ">" ? holds : Not(holds, batch);
+        var flags = sign switch
+        {
+            "=" or "<>" => Map<Strict<Equal>>(first, second, Layout.Boolean, batch),
+            _ when first.Layout.Kind == ValueKind.Double => Map<Strict<LessDouble>>(first, second, Layout.Boolean, batch),
+            _ => Map<Strict<Less>>(first, second, Layout.Boolean, batch),
+        };
+        return sign is "=" or "<" or ">" ? flags : Not(flags, batch);
     }
 
     /// <param name="kind">That of the result: an integer or a decimal.</param>
     public static ColumnVector? Calculate(char sign, ColumnVector left, ColumnVector right, ValueKind kind, ColumnBatch batch)
     {
-        if (!left.Layout.IsExact || !right.Layout.IsExact || (sign == '*' ? (left, right) : Align(left, right, batch)) is not var (first, second))
+        if (!left.Layout.IsExact || !right.Layout.IsExact)
         {
             return null;
         }
 
-        var layout = new Layout(kind, first.Layout.Scale + (sign == '*' ? second.Layout.Scale : 0));
-        var firstSize = (Int128)Magnitude(first, batch);
-        var secondSize = (Int128)Magnitude(second, batch);
+        // A product adds the scales of its operands. The other operations need equal scales.
+        var operands = sign == '*' ? (left, right) : Align(left, right, batch);
+        if (operands is null)
+        {
+            return null;
+        }
+
+        var (first, second) = operands.Value;
+        var scale = sign == '*' ? first.Layout.Scale + second.Layout.Scale : first.Layout.Scale;
+        var layout = new Layout(kind, scale);
+        var firstMagnitude = (Int128)Magnitude(first, batch);
+        var secondMagnitude = (Int128)Magnitude(second, batch);
         var result = sign switch
         {
-            '+' when firstSize + secondSize <= long.MaxValue => Map<Strict<Sum>>(first, second, layout, batch),
-            '-' when firstSize + secondSize <= long.MaxValue => Map<Strict<Difference>>(first, second, layout, batch),
-            '*' when firstSize * secondSize <= long.MaxValue && layout.Scale <= Layout.MaxDigits =>
+            '+' when firstMagnitude + secondMagnitude <= long.MaxValue => Map<Strict<Sum>>(first, second, layout, batch),
+            '-' when firstMagnitude + secondMagnitude <= long.MaxValue => Map<Strict<Difference>>(first, second, layout, batch),
+            '*' when firstMagnitude * secondMagnitude <= long.MaxValue && layout.Scale <= Layout.MaxDigits =>
                 Map<Strict<Product>>(first, second, layout, batch),
             '/' or '%' when layout.IsInteger => Divide(sign, first, second, layout, batch),
             _ => null,
         };
-        return result is null || (kind == ValueKind.Int32 && Magnitude(result, batch) > int.MaxValue) ? null : result;
+        var overflowsInt32 = result is not null && kind == ValueKind.Int32 && Magnitude(result, batch) > int.MaxValue;
+        return overflowsInt32 ? null : result;
     }
 
     /// <param name="sign">+, -, * or /.</param>
@@ -70,12 +85,25 @@ internal static class Kernels
         var codes = batch.Rent();
         for (var row = 0; row < batch.Count; row++)
         {
+            if (left.Codes[row] == Layout.Null || right.Codes[row] == Layout.Null)
+            {
+                codes[row] = Layout.Null;
+                continue;
+            }
+
             var x = BitConverter.Int64BitsToDouble(left.Codes[row]);
             var y = BitConverter.Int64BitsToDouble(right.Codes[row]);
-            var isNull = left.Codes[row] == Layout.Null || right.Codes[row] == Layout.Null;
-            codes[row] = isNull ? Layout.Null : Layout.CodeOf(sign switch { '+' => x + y, '-' => x - y, '*' => x * y, _ => x / y });
-            if (codes[row] == Layout.Null && !isNull)
+            var result = sign switch
             {
+                '+' => x + y,
+                '-' => x - y,
+                '*' => x * y,
+                _ => x / y,
+            };
+            codes[row] = Layout.CodeOf(result);
+            if (codes[row] == Layout.Null)
+            {
+                // NaN, the infinities and the negative zero have no code.
                 return null;
             }
         }
@@ -86,10 +114,15 @@ internal static class Kernels
     public static ColumnVector? ToDoubles(ColumnVector integers, ColumnBatch batch) =>
         integers.Layout.IsInteger ? Map<Strict<AsDouble>>(integers, integers, new Layout(ValueKind.Double), batch) : null;
 
-    public static ColumnVector? Logic(bool isOr, ColumnVector left, ColumnVector right, ColumnBatch batch) =>
-        left.Layout != Layout.Boolean || right.Layout != Layout.Boolean ? null
-        : isOr ? Map<Or>(left, right, Layout.Boolean, batch)
-        : Map<And>(left, right, Layout.Boolean, batch);
+    public static ColumnVector? Logic(bool isOr, ColumnVector left, ColumnVector right, ColumnBatch batch)
+    {
+        if (left.Layout != Layout.Boolean || right.Layout != Layout.Boolean)
+        {
+            return null;
+        }
+
+        return isOr ? Map<Or>(left, right, Layout.Boolean, batch) : Map<And>(left, right, Layout.Boolean, batch);
+    }
 
     public static ColumnVector? Not(ColumnVector flags, ColumnBatch batch) =>
         flags.Layout == Layout.Boolean ? Map<Strict<Negation>>(flags, flags, Layout.Boolean, batch) : null;
@@ -105,8 +138,10 @@ internal static class Kernels
     public static ColumnVector Choose(ColumnVector condition, ColumnVector then, ColumnVector otherwise, ColumnBatch batch)
     {
         var codes = batch.Rent();
-        Span<Lanes> result = LanesOf(codes, batch), flags = LanesOf(condition.Codes, batch);
-        Span<Lanes> first = LanesOf(then.Codes, batch), second = LanesOf(otherwise.Codes, batch);
+        var result = LanesOf(codes, batch);
+        var flags = LanesOf(condition.Codes, batch);
+        var first = LanesOf(then.Codes, batch);
+        var second = LanesOf(otherwise.Codes, batch);
         for (var i = 0; i < result.Length; i++)
         {
             result[i] = Vector.ConditionalSelect(Vector.Equals(flags[i], Lanes.One), first[i], second[i]);
@@ -129,7 +164,7 @@ internal static class Kernels
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public static (long Min, long Max) Range(ReadOnlySpan<long> codes)
     {
-        // Less one, null wraps around to the largest number.
+        // The minimum is taken over code - 1: null, which is long.MinValue, then wraps around to the largest number.
         var lows = new Lanes(long.MaxValue);
         var highs = Nulls;
         var whole = MemoryMarshal.Cast<long, Lanes>(codes);
@@ -167,19 +202,33 @@ internal static class Kernels
     {
         if (!left.Layout.IsExact || !right.Layout.IsExact)
         {
-            return left.Layout == right.Layout && left.Layout.Kind != ValueKind.Object ? (left, right) : null;
+            var areComparable = left.Layout == right.Layout && left.Layout.Kind != ValueKind.Object;
+            return areComparable ? (left, right) : null;
         }
 
         var scale = Math.Max(left.Layout.Scale, right.Layout.Scale);
-        return Rescale(left, scale, batch) is { } first && Rescale(right, scale, batch) is { } second ? (first, second) : null;
+        if (Rescale(left, scale, batch) is not { } first || Rescale(right, scale, batch) is not { } second)
+        {
+            return null;
+        }
+
+        return (first, second);
     }
 
     private static ColumnVector? Rescale(ColumnVector values, int scale, ColumnBatch batch)
     {
         var factor = Layout.Powers[scale - values.Layout.Scale];
-        return factor == 1 ? values
-            : Magnitude(values, batch) > long.MaxValue / factor ? null
-            : Map<Strict<Product>>(values, batch.Constant(factor, default), new Layout(ValueKind.Decimal, scale), batch);
+        if (factor == 1)
+        {
+            return values;
+        }
+
+        if (Magnitude(values, batch) > long.MaxValue / factor)
+        {
+            return null;
+        }
+
+        return Map<Strict<Product>>(values, batch.Constant(factor, default), new Layout(ValueKind.Decimal, scale), batch);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
@@ -195,7 +244,14 @@ internal static class Kernels
         {
             var x = left.Codes[row];
             var y = right.Codes[row];
-            codes[row] = x == Layout.Null || y == Layout.Null ? Layout.Null : sign == '/' ? x / y : x % y;
+            if (x == Layout.Null || y == Layout.Null)
+            {
+                codes[row] = Layout.Null;
+            }
+            else
+            {
+                codes[row] = sign == '/' ? x / y : x % y;
+            }
         }
 
         return new ColumnVector(layout, codes);
@@ -209,7 +265,9 @@ internal static class Kernels
         where TOperation : struct, IOperation
     {
         var codes = batch.Rent();
-        Span<Lanes> result = LanesOf(codes, batch), first = LanesOf(left.Codes, batch), second = LanesOf(right.Codes, batch);
+        var result = LanesOf(codes, batch);
+        var first = LanesOf(left.Codes, batch);
+        var second = LanesOf(right.Codes, batch);
         for (var i = 0; i < result.Length; i++)
         {
             result[i] = TOperation.Apply(first[i], second[i]);

@@ -3,9 +3,10 @@ using Milena.Sql.PullQueries;
 
 namespace Milena.Sql.Columns;
 
-/// <summary>Numbers the different values of one key column from 0, in the order in which they come.</summary>
+/// <summary>A hash table that gives the distinct values of one key column ids from 0, in order of appearance.</summary>
 /// <remarks>
-/// A value counts together with a parent: its row's number in the table of the column before. So a chain of tables numbers keys of several columns.
+/// An entry is a value together with a parent: the id of the same row in the previous key column's table. So a chain
+/// of tables assigns ids to composite keys.
 /// <see cref="Find"/> is thread-safe while nothing is added.
 /// </remarks>
 internal sealed class KeyTable(Run.Holding held)
@@ -23,11 +24,20 @@ internal sealed class KeyTable(Run.Holding held)
     public int Count { get; private set; }
 
     /// <summary>Whether the codes of a column mean the same as those that were added.</summary>
-    public bool Accepts(ColumnVector values) => _layout is not { } layout || layout == values.Layout || (layout.IsInteger && values.Layout.IsInteger);
+    public bool Accepts(ColumnVector values)
+    {
+        if (_layout is not { } layout || layout == values.Layout)
+        {
+            return true;
+        }
+
+        return layout.IsInteger && values.Layout.IsInteger;
+    }
 
     /// <summary>Makes space for a number of keys in all.</summary>
     public void EnsureCapacity(int count)
     {
+        // The load factor stays below 2/3.
         if (count < _entries.Length * 2L / 3)
         {
             return;
@@ -47,12 +57,12 @@ internal sealed class KeyTable(Run.Holding held)
     }
 
     /// <summary>Null is a value like any other.</summary>
-    /// <param name="ids">Has the parent of each row, and gets its number.</param>
+    /// <param name="ids">On entry the parent of each row; on return its id.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Add(ColumnVector values, ColumnBatch batch, long[] ids)
     {
         _layout = values.Layout;
-        var codes = CodesOf(values, batch, adds: true);
+        var codes = CodesOf(values, batch, addsMissing: true);
         for (var row = 0; row < batch.Count; row++)
         {
             ref var entry = ref SlotOf(_entries, (int)ids[row], codes[row]);
@@ -63,19 +73,27 @@ internal sealed class KeyTable(Run.Holding held)
             }
 
             entry = new Entry(codes[row], (int)ids[row], Count + 1);
-            ids[row] = Count++;
+            ids[row] = Count;
+            Count++;
             EnsureCapacity(Count);
         }
     }
 
-    /// <param name="ids">Has the parent of each row, and gets its number; -1 for null and for an unknown key.</param>
+    /// <param name="ids">On entry the parent of each row; on return its id, or -1 for null or an unknown key.</param>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     public void Find(ColumnVector values, ColumnBatch batch, long[] ids)
     {
-        var codes = CodesOf(values, batch, adds: false);
+        var codes = CodesOf(values, batch, addsMissing: false);
         for (var row = 0; row < batch.Count; row++)
         {
-            ids[row] = ids[row] < 0 || codes[row] == Layout.Null ? -1 : SlotOf(_entries, (int)ids[row], codes[row]).Number - 1;
+            if (ids[row] < 0 || codes[row] == Layout.Null)
+            {
+                ids[row] = -1;
+            }
+            else
+            {
+                ids[row] = SlotOf(_entries, (int)ids[row], codes[row]).Number - 1;
+            }
         }
     }
 
@@ -85,6 +103,7 @@ internal sealed class KeyTable(Run.Holding held)
     {
         var hash = ((ulong)(code ^ Seed) * 0x9E37_79B9_7F4A_7C15) + (ulong)parent;
         hash = (hash ^ (hash >> 32)) * 0xD6E8_FEB8_6659_FD93;
+        // Multiply and shift map the hash to a slot without a division. Collisions are resolved by linear probing.
         var slot = (int)(((hash >> 32) * (ulong)entries.Length) >> 32);
         while (entries[slot].Number > 0 && (entries[slot].Code != code || entries[slot].Parent != parent))
         {
@@ -96,7 +115,7 @@ internal sealed class KeyTable(Run.Holding held)
 
     /// <summary>Replaces indexes into the dictionary of a batch with codes that are the same in all batches.</summary>
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
-    private long[] CodesOf(ColumnVector values, ColumnBatch batch, bool adds)
+    private long[] CodesOf(ColumnVector values, ColumnBatch batch, bool addsMissing)
     {
         if (values.Dictionary is not { } dictionary)
         {
@@ -104,30 +123,30 @@ internal sealed class KeyTable(Run.Holding held)
         }
 
         var codes = batch.Rent();
-        var known = batch.Scratch.Rent(dictionary.Length);
-        known.AsSpan(0, dictionary.Length).Fill(Unknown);
+        var codesByIndex = batch.Scratch.Rent(dictionary.Length);
+        codesByIndex.AsSpan(0, dictionary.Length).Fill(Unknown);
         for (var row = 0; row < batch.Count; row++)
         {
             var index = values.Codes[row];
-            if (index != Layout.Null && known[index] == Unknown)
+            if (index != Layout.Null && codesByIndex[index] == Unknown)
             {
-                known[index] = CodeOf(dictionary[index], adds);
+                codesByIndex[index] = CodeOf(dictionary[index], addsMissing);
             }
 
-            codes[row] = index == Layout.Null ? index : known[index];
+            codes[row] = index == Layout.Null ? index : codesByIndex[index];
         }
 
         return codes;
     }
 
-    private long CodeOf(object value, bool adds)
+    private long CodeOf(object value, bool addsMissing)
     {
         if (_objects.TryGetValue(value, out var code))
         {
             return code;
         }
 
-        if (!adds)
+        if (!addsMissing)
         {
             return Absent;
         }
@@ -138,6 +157,6 @@ internal sealed class KeyTable(Run.Holding held)
         return _objects.Count - 1;
     }
 
-    /// <param name="Number">One above the key's number; 0 in an empty entry.</param>
+    /// <param name="Number">The key's id plus 1; 0 in an empty entry.</param>
     private readonly record struct Entry(long Code, int Parent, int Number);
 }

@@ -97,7 +97,16 @@ internal readonly record struct Layout(ValueKind Kind, int Scale = 0)
     {
         Span<int> bits = stackalloc int[4];
         decimal.GetBits(number, bits);
-        var size = ((long)bits[1] << 32) | (uint)bits[0];
-        return bits[2] != 0 || size < 0 || (size == 0 && bits[3] < 0) ? Null : bits[3] < 0 ? -size : size;
+        // The first three items are the 96-bit magnitude, lowest first. The top bit of the fourth is the sign.
+        var magnitude = ((long)bits[1] << 32) | (uint)bits[0];
+        var isNegative = bits[3] < 0;
+        var exceeds63Bits = bits[2] != 0 || magnitude < 0;
+        var isNegativeZero = isNegative && magnitude == 0;
+        if (exceeds63Bits || isNegativeZero)
+        {
+            return Null;
+        }
+
+        return isNegative ? -magnitude : magnitude;
     }
 }

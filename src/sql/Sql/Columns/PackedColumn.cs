@@ -18,7 +18,15 @@ internal sealed class PackedColumn
         Layout = column.Layout;
         Dictionary = column.Dictionary;
         (Min, Max) = Kernels.Range(codes);
-        _width = (Min > Max ? 0 : (ulong)(Max - Min)) switch { < byte.MaxValue => 1, < ushort.MaxValue => 2, < uint.MaxValue => 4, _ => 8 };
+        var spread = Min > Max ? 0 : (ulong)(Max - Min);
+        // The bounds are exclusive, because distances are stored plus 1 to leave 0 for null.
+        _width = spread switch
+        {
+            < byte.MaxValue => 1,
+            < ushort.MaxValue => 2,
+            < uint.MaxValue => 4,
+            _ => 8,
+        };
         _packed = new byte[(count * _width) + Scratch.Padding];
         switch (_width)
         {
@@ -58,7 +66,8 @@ internal sealed class PackedColumn
         var target = MemoryMarshal.Cast<long, Vector<long>>(codes.AsSpan());
         var source = MemoryMarshal.Cast<byte, Vector<byte>>(_packed.AsSpan(from * _width));
         var origin = new Vector<long>(Min - 1);
-        for (int i = 0, next = 0; next * Vector<long>.Count < count; i++, next += sizeof(long) / _width)
+        var targetsPerSource = sizeof(long) / _width;
+        for (int i = 0, next = 0; next * Vector<long>.Count < count; i++, next += targetsPerSource)
         {
             switch (_width)
             {
@@ -96,8 +105,12 @@ internal sealed class PackedColumn
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static Vector<long> CodesOf(Vector<ulong> distances, Vector<long> origin) => Vector.ConditionalSelect(
-        Vector.Equals(Vector.AsVectorInt64(distances), Vector<long>.Zero), new Vector<long>(Layout.Null), Vector.AsVectorInt64(distances) + origin);
+    private static Vector<long> CodesOf(Vector<ulong> distances, Vector<long> origin)
+    {
+        var signedDistances = Vector.AsVectorInt64(distances);
+        var isNull = Vector.Equals(signedDistances, Vector<long>.Zero);
+        return Vector.ConditionalSelect(isNull, new Vector<long>(Layout.Null), signedDistances + origin);
+    }
 
     [MethodImpl(MethodImplOptions.AggressiveOptimization)]
     private void Pack<T>(ReadOnlySpan<long> codes)

@@ -3,8 +3,20 @@ using Milena.Model;
 
 namespace Milena.Sql.Columns;
 
-/// <summary>Where the parts of a record are in its batch. Unlike <see cref="RecordReader"/>, it is read without a call, and skips headers.</summary>
-/// <remarks>The length of a null key or value is negative.</remarks>
+/// <summary>
+/// The positions of a record's fields in its batch. Unlike <see cref="RecordReader"/>, it is inlined and skips headers.
+/// </summary>
+/// <remarks>
+/// <code>
+/// length            zigzag varint   counts the bytes after it
+/// attributes        1 byte
+/// timestamp delta   zigzag varint
+/// offset delta      zigzag varint
+/// key length        zigzag varint   negative for null; the key follows
+/// value length      zigzag varint   negative for null; the value follows
+/// headers           at least 1 byte
+/// </code>
+/// </remarks>
 internal struct RecordPlaces
 {
     public long TimestampDelta;
@@ -44,7 +56,8 @@ internal struct RecordPlaces
         // Lengths and offsets nearly always have one or two bytes.
         if ((uint)at < (uint)records.Length && (uint)(at + 1) < (uint)records.Length)
         {
-            int low = records[at], high = records[at + 1];
+            int low = records[at];
+            int high = records[at + 1];
             if (low < 0x80)
             {
                 at++;

@@ -22,6 +22,9 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
     /// <summary>A larger expression takes the row path, so that it is compiled only once.</summary>
     private const int MaxParts = 500;
 
+    /// <summary>IN with at most so many integers is rewritten to a chain of OR.</summary>
+    private const int MaxExpandedInValues = 8;
+
     private readonly IExpressionCompiler _compiler = functions.CreateCompiler(scope);
 
     private bool HasThreeValues => functions.Dialect.Rules.HasThreeValuedLogic;
@@ -48,8 +51,13 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
         }
 
         VectorFunction boxed = new BoxedFunction(compiled, columns, LayoutOf(compiled.Type)).Evaluate;
-        var kernel = expression.All.Skip(MaxKernelParts).Any() ? null : FindKernel(expression, compiled.Type);
-        return kernel is null ? boxed : batch => kernel(batch) ?? boxed(batch);
+        var isTooLargeForKernels = expression.All.Skip(MaxKernelParts).Any();
+        if (isTooLargeForKernels || FindKernel(expression, compiled.Type) is not { } kernel)
+        {
+            return boxed;
+        }
+
+        return batch => kernel(batch) ?? boxed(batch);
     }
 
     private static bool IsExact(SqlType? type) => type is DecimalType || type == SqlType.Integer || type == SqlType.Bigint;
@@ -81,13 +89,20 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
         }
         catch (SqlException e) when (e.State != SqlError.OutOfMemory)
         {
-            // The dialect has looked at a constant that stands for a column.
+            // The dialect has evaluated a column's placeholder, and rejected its null value.
             return false;
         }
 
-        Expression? AsConstant(Expression part) => part is ColumnReference column
-            ? new Computed(column.Name, [], _ => new Compiled(scope.Columns[scope.Find(column)].Type, _ => null) { IsConstant = true })
-            : null;
+        Expression? AsConstant(Expression part)
+        {
+            if (part is not ColumnReference column)
+            {
+                return null;
+            }
+
+            return new Computed(
+                column.Name, [], _ => new Compiled(scope.Columns[scope.Find(column)].Type, _ => null) { IsConstant = true });
+        }
     }
 
     private VectorFunction Constant(Compiled constant)
@@ -100,10 +115,8 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
 
     private VectorFunction? FindKernel(Expression expression, SqlType? type) => expression switch
     {
-        Binary { Operator: "AND" or "OR" } both =>
-            Logical(Then(Compile(both.Left), Compile(both.Right), (left, right, batch) => Kernels.Logic(both.Operator == "OR", left, right, batch))),
-        Binary { Operator: "=" or "<>" or "<" or "<=" or ">" or ">=" } comparison =>
-            Comparison(HasThreeValues ? comparison : Comparisons.WithTimes(comparison)),
+        Binary { Operator: "AND" or "OR" } logical => CompileAndOr(logical),
+        Binary { Operator: "=" or "<>" or "<" or "<=" or ">" or ">=" } comparison => Comparison(comparison),
         Binary { Operator: "+" or "-" or "*" or "/" or "%", IsRounded: false } arithmetic when type is { IsNumber: true } =>
             Arithmetic(arithmetic, type),
         Unary { Operator: "NOT" } not => Then(Compile(not.Operand), Kernels.Not),
@@ -111,9 +124,8 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
             Then(Then(Compile(column), Kernels.IsNull), Kernels.Not),
         IsNull { Value: ColumnReference column } => Then(Compile(column), Kernels.IsNull),
         Between between => Compile(new Binary("AND", new Binary(">=", between.Value, between.Low), new Binary("<=", between.Value, between.High))),
-        In { Value: ColumnReference column, Values.Count: > 0 and <= 8 } @in
-            when IsExact(_compiler.Compile(column).Type) && @in.Values.All(value => value is Literal { Value: int or long }) =>
-            Compile(@in.Values.Select(value => new Binary("=", column, value)).Aggregate((left, right) => new Binary("OR", left, right))),
+        In { Value: ColumnReference column, Values.Count: > 0 and <= MaxExpandedInValues } @in =>
+            CompileIn(column, @in.Values),
         Case { Value: null } @case when LayoutOf(type).Kind != ValueKind.Object => Choice(@case, type!),
         _ => null,
     };
@@ -121,22 +133,59 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
     /// <summary>In ksqlDB's dialect, comparisons, AND and OR are never null.</summary>
     private VectorFunction Logical(VectorFunction flags) => HasThreeValues ? flags : Then(flags, Kernels.IsTrue);
 
-    private VectorFunction? Comparison(Binary comparison) => Operands(comparison, isComparison: true) is var (left, right)
-        ? Logical(Then(left, right, (first, second, batch) => Kernels.Compare(comparison.Operator, first, second, batch)))
-        : null;
-
-    private VectorFunction? Arithmetic(Binary arithmetic, SqlType type)
+    private VectorFunction CompileAndOr(Binary logical)
     {
-        var sign = arithmetic.Operator[0];
-        if ((type == SqlType.Double && sign == '%') || Operands(arithmetic, isComparison: false) is not var (left, right))
+        var isOr = logical.Operator == "OR";
+        var left = Compile(logical.Left);
+        var right = Compile(logical.Right);
+        return Logical(Then(left, right, (first, second, batch) => Kernels.Logic(isOr, first, second, batch)));
+    }
+
+    private VectorFunction? CompileIn(ColumnReference column, IReadOnlyList<Expression> values)
+    {
+        if (!IsExact(_compiler.Compile(column).Type) || !values.All(value => value is Literal { Value: int or long }))
         {
             return null;
         }
 
+        var equalities = values.Select(value => new Binary("=", column, value));
+        return Compile(equalities.Aggregate((left, right) => new Binary("OR", left, right)));
+    }
+
+    private VectorFunction? Comparison(Binary comparison)
+    {
+        if (!HasThreeValues)
+        {
+            comparison = Comparisons.WithTimes(comparison);
+        }
+
+        if (Operands(comparison, isComparison: true) is not { } operands)
+        {
+            return null;
+        }
+
+        var (left, right) = operands;
+        var sign = comparison.Operator;
+        return Logical(Then(left, right, (first, second, batch) => Kernels.Compare(sign, first, second, batch)));
+    }
+
+    private VectorFunction? Arithmetic(Binary arithmetic, SqlType type)
+    {
+        var sign = arithmetic.Operator[0];
+        var isDoubleModulo = type == SqlType.Double && sign == '%';
+        if (isDoubleModulo || Operands(arithmetic, isComparison: false) is not { } operands)
+        {
+            return null;
+        }
+
+        var (left, right) = operands;
         var kind = type is DecimalType ? ValueKind.Decimal : LayoutOf(type).Kind;
-        return kind == ValueKind.Double
-            ? Then(left, right, (first, second, batch) => Kernels.CalculateDoubles(sign, first, second, batch))
-            : Then(left, right, (first, second, batch) => Kernels.Calculate(sign, first, second, kind, batch));
+        if (kind == ValueKind.Double)
+        {
+            return Then(left, right, (first, second, batch) => Kernels.CalculateDoubles(sign, first, second, batch));
+        }
+
+        return Then(left, right, (first, second, batch) => Kernels.Calculate(sign, first, second, kind, batch));
     }
 
     /// <returns>Null unless the dialect's casts of the operands are those that the kernels make.</returns>
@@ -149,50 +198,87 @@ internal sealed class VectorCompiler(Scope scope, FunctionCatalog functions)
             return null;
         }
 
-        var casts = !HasThreeValues && IsTime(left.Type) && binary.Right is Literal { Value: string }
-            ? (left, right.As(left.Type!))
-            : functions.Dialect.AsHashKeys(left, right);
-        return casts is var (leftCast, rightCast) && (leftCast.Type is DecimalType || LayoutOf(leftCast.Type).Kind != ValueKind.Object)
-            && Operand(binary.Left, left, leftCast, isComparison) is { } first && Operand(binary.Right, right, rightCast, isComparison) is { } second
-            ? (first, second)
-            : null;
+        var hasKsqlTimeLiteral = !HasThreeValues && IsTime(left.Type) && binary.Right is Literal { Value: string };
+        var casts = hasKsqlTimeLiteral ? (left, right.As(left.Type!)) : functions.Dialect.AsHashKeys(left, right);
+        if (casts is null)
+        {
+            return null;
+        }
+
+        var (leftCast, rightCast) = casts.Value;
+        if (leftCast.Type is not DecimalType && LayoutOf(leftCast.Type).Kind == ValueKind.Object)
+        {
+            return null;
+        }
+
+        if (Operand(binary.Left, left, leftCast, isComparison) is not { } first
+            || Operand(binary.Right, right, rightCast, isComparison) is not { } second)
+        {
+            return null;
+        }
+
+        return (first, second);
     }
 
-    private VectorFunction? Operand(Expression expression, Compiled own, Compiled cast, bool isComparison)
+    private VectorFunction? Operand(Expression expression, Compiled original, Compiled cast, bool isComparison)
     {
-        if (own.Type == cast.Type || (IsExact(own.Type) && IsExact(cast.Type)))
+        var areBothExact = IsExact(original.Type) && IsExact(cast.Type);
+        if (original.Type == cast.Type || areBothExact)
         {
             return Compile(expression);
         }
 
         if (Names.ColumnsOf(expression).Count > 0)
         {
-            return cast.Type == SqlType.Double && LayoutOf(own.Type).IsInteger ? Then(Compile(expression), Kernels.ToDoubles) : null;
+            var isIntegerToDouble = cast.Type == SqlType.Double && LayoutOf(original.Type).IsInteger;
+            return isIntegerToDouble ? Then(Compile(expression), Kernels.ToDoubles) : null;
         }
 
         // ksqlDB's dialect compares a DECIMAL with the digits of a DOUBLE. That is the same only if a DOUBLE has exactly the DECIMAL's digits.
-        var isSame = HasThreeValues || !isComparison || own.Type is not DecimalType
-            || (BoxedFunction.TryEvaluate(own, [null], out var digits) && BoxedFunction.TryEvaluate(cast, [null], out var value)
-                && value is double number && double.IsFinite(number) && Decimals.Compare(Decimals.Of(number), digits!) == 0);
-        return isSame ? Constant(cast) : null;
-    }
-
-    private VectorFunction? Choice(Case @case, SqlType type)
-    {
-        if (@case.Cases.Select(entry => entry.Then).Append(@case.Else).OfType<Expression>().Any(result => _compiler.Compile(result).Type != type))
+        var comparesDigits = !HasThreeValues && isComparison && original.Type is DecimalType;
+        if (comparesDigits && !IsLosslessCastToDouble(original, cast))
         {
             return null;
         }
 
+        return Constant(cast);
+    }
+
+    private static bool IsLosslessCastToDouble(Compiled constant, Compiled cast)
+    {
+        if (!BoxedFunction.TryEvaluate(constant, [null], out var digits)
+            || !BoxedFunction.TryEvaluate(cast, [null], out var value))
+        {
+            return false;
+        }
+
+        return value is double number && double.IsFinite(number) && Decimals.Compare(Decimals.Of(number), digits!) == 0;
+    }
+
+    private VectorFunction? Choice(Case @case, SqlType type)
+    {
+        var results = @case.Cases.Select(entry => entry.Then).Append(@case.Else).OfType<Expression>();
+        if (results.Any(result => _compiler.Compile(result).Type != type))
+        {
+            return null;
+        }
+
+        // Build from the last branch to the first: each branch falls back to those after it.
         var rest = @case.Else is null ? null : Compile(@case.Else);
         foreach (var entry in @case.Cases.Reverse())
         {
             var otherwise = rest;
             rest = Then(Compile(entry.When), Compile(entry.Then), (condition, then, batch) =>
-                (otherwise is null ? batch.Constant(null, then.Layout) : otherwise(batch)) is { } other
-                && condition.Layout == Layout.Boolean && then.Layout == other.Layout && then.Layout.Kind != ValueKind.Object
-                    ? Kernels.Choose(condition, then, other, batch)
-                    : null);
+            {
+                var other = otherwise is null ? batch.Constant(null, then.Layout) : otherwise(batch);
+                if (other is null || condition.Layout != Layout.Boolean)
+                {
+                    return null;
+                }
+
+                var canMixCodes = then.Layout == other.Layout && then.Layout.Kind != ValueKind.Object;
+                return canMixCodes ? Kernels.Choose(condition, then, other, batch) : null;
+            });
         }
 
         return rest;

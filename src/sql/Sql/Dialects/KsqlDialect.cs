@@ -35,10 +35,21 @@ internal sealed class KsqlDialect : IDialect, IViewDialect
     public (SqlType Type, Compiled[] Values)? Unify(Compiled left, Compiled right, string place) =>
         Casts.Common(left.Type, right.Type) is { } type ? (type, [left.As(type), right.As(type)]) : null;
 
-    public (Compiled, Compiled)? AsHashKeys(Compiled left, Compiled right) =>
-        left.Type is not null && right.Type is not null && Casts.Common(left.Type, right.Type) is { } type and not StructType
-            ? (left.As(type), right.As(type))
-            : null;
+    public (Compiled, Compiled)? AsHashKeys(Compiled left, Compiled right)
+    {
+        if (left.Type is null || right.Type is null)
+        {
+            return null;
+        }
+
+        var type = Casts.Common(left.Type, right.Type);
+        if (type is null or StructType)
+        {
+            return null;
+        }
+
+        return (left.As(type), right.As(type));
+    }
 
     public SqlType RecordTypeOf(SqlType type) => type;
 
@@ -62,6 +73,6 @@ internal sealed class KsqlDialect : IDialect, IViewDialect
 
     public Relation ComputeColumns(Relation rows, List<Expression> values, FunctionCatalog functions, Run run) => rows;
 
-    /// <summary>The parser accepts only numbers there, which the syntax tree holds as such.</summary>
+    /// <summary>Always null: this parser accepts only numbers in LIMIT and OFFSET, and stores them directly.</summary>
     public int? Count(Expression? rows) => null;
 }

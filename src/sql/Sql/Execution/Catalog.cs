@@ -33,8 +33,8 @@ internal sealed record Catalog
     public IReadOnlyList<string>? FindLoop(string sink, IReadOnlyCollection<string> sources)
     {
         var cameFrom = new Dictionary<string, string?> { [sink] = null };
-        var left = new Queue<string>([sink]);
-        while (left.TryDequeue(out var name))
+        var queue = new Queue<string>([sink]);
+        while (queue.TryDequeue(out var name))
         {
             if (sources.Contains(name))
             {
@@ -47,11 +47,12 @@ internal sealed record Catalog
                 return [.. path, sink];
             }
 
-            foreach (var next in Queries.Where(query => query.Sources.Any(source => source.Name == name))
-                .Select(query => query.Sink.Name)
-                .Where(next => cameFrom.TryAdd(next, name)))
+            foreach (var reader in Queries.Where(query => query.Sources.Any(source => source.Name == name)))
             {
-                left.Enqueue(next);
+                if (cameFrom.TryAdd(reader.Sink.Name, name))
+                {
+                    queue.Enqueue(reader.Sink.Name);
+                }
             }
         }
 
@@ -59,13 +60,22 @@ internal sealed record Catalog
     }
 
     /// <exception cref="SqlException">There is no such stream or table.</exception>
-    public Source Find(string name) =>
-        Sources.GetValueOrDefault(name)
-            ?? throw new SqlException(
-                $"{name} does not exist.{(Sources.Keys.FirstOrDefault(key => key.Equals(name, StringComparison.OrdinalIgnoreCase)) is { } similar
-                    && MaySuggest(Sources[similar])
-                    ? $" Did you mean `{similar}`? A name keeps its case only in back-ticks."
-                    : " SHOW STREAMS and SHOW TABLES list the names.")}");
+    public Source Find(string name)
+    {
+        if (Sources.TryGetValue(name, out var source))
+        {
+            return source;
+        }
+
+        var similar = Sources.Keys.FirstOrDefault(key => key.Equals(name, StringComparison.OrdinalIgnoreCase));
+        if (similar is not null && MaySuggest(Sources[similar]))
+        {
+            throw new SqlException(
+                $"{name} does not exist. Did you mean `{similar}`? A name keeps its case only in back-ticks.");
+        }
+
+        throw new SqlException($"{name} does not exist. SHOW STREAMS and SHOW TABLES list the names.");
+    }
 
     /// <summary>Whether a stream or table may be created.</summary>
     /// <param name="isReadOnly">Whether the statement is <c>CREATE SOURCE</c>.</param>
@@ -74,7 +84,8 @@ internal sealed record Catalog
     public bool MayCreate(string name, bool isTable, bool orReplace, bool ifNotExists, bool isReadOnly = false)
     {
         var kind = isTable ? "table" : "stream";
-        if (orReplace && (isReadOnly || Sources.GetValueOrDefault(name) is { IsReadOnly: true }))
+        var involvesReadOnlySource = isReadOnly || Sources.GetValueOrDefault(name) is { IsReadOnly: true };
+        if (orReplace && involvesReadOnlySource)
         {
             throw new SqlException($"CREATE OR REPLACE cannot be used for the SOURCE {kind} '{name}'. Drop it and create it again.");
         }
@@ -95,15 +106,13 @@ internal sealed record Catalog
 
     public Catalog With(Source source) => this with { Sources = new Dictionary<string, Source>(Sources) { [source.Name] = source } };
 
-    /// <param name="of">The sources that it is derived from.</param>
-    public Catalog With(Source source, IEnumerable<Source> of) =>
-        With(source) with
-        {
-            MadeOf = new Dictionary<string, IReadOnlyCollection<string>>(MadeOf)
-            {
-                [source.Name] = [.. MadeOf.GetValueOrDefault(source.Name, []).Union(of.Select(input => input.Name))]
-            }
-        };
+    /// <param name="inputs">The sources that it is derived from.</param>
+    public Catalog With(Source source, IEnumerable<Source> inputs)
+    {
+        var inputNames = MadeOf.GetValueOrDefault(source.Name, []).Union(inputs.Select(input => input.Name));
+        var madeOf = new Dictionary<string, IReadOnlyCollection<string>>(MadeOf) { [source.Name] = [.. inputNames] };
+        return With(source) with { MadeOf = madeOf };
+    }
 
     public Catalog Without(Source source) =>
         this with

@@ -16,7 +16,21 @@ internal sealed record AddSource(Source Source, bool OrReplace) : Change;
 internal sealed record AddQuery(string? Id, Query Query, Source Sink, bool CreatesSink, bool OrReplace, SqlSettings Settings) : Change
 {
     /// <summary>The query's id. If the statement gives none, it is derived from the statement's number.</summary>
-    public string IdAt(long number) => Id ?? $"{(CreatesSink ? $"{(Sink.IsTable ? "CTAS" : "CSAS")}_{Sink.Name}" : "INSERTQUERY")}_{number}";
+    public string IdAt(long number)
+    {
+        if (Id is not null)
+        {
+            return Id;
+        }
+
+        if (!CreatesSink)
+        {
+            return $"INSERTQUERY_{number}";
+        }
+
+        var prefix = Sink.IsTable ? "CTAS" : "CSAS";
+        return $"{prefix}_{Sink.Name}_{number}";
+    }
 
     /// <summary>
     /// The start offsets by topic; other topics are read from the beginning. Null if the settings decide at the time when the query starts.

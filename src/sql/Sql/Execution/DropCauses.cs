@@ -10,8 +10,10 @@ internal static class DropCauses
     public static DropCause Unreadable(Source? source, bool isKey, Exception error)
     {
         var field = error as FieldException;
-        var wanted = field?.Type.ToString() ?? (isKey ? source?.KeyFormat : source?.ValueFormat) ?? "a row";
-        return new DropCause($"its {(isKey ? "key" : "value")} cannot be read as {wanted}", field?.Field);
+        var part = isKey ? "key" : "value";
+        var format = isKey ? source?.KeyFormat : source?.ValueFormat;
+        var expected = field?.Type.ToString() ?? format ?? "a row";
+        return new DropCause($"its {part} cannot be read as {expected}", field?.Field);
     }
 
     /// <inheritdoc cref="Unreadable" path="/param[@name='source']"/>

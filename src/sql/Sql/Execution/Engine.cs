@@ -64,10 +64,12 @@ internal sealed class Engine(
     private static PullQueryResult Ask(Select select, ITopicReader topics, FunctionCatalog functions, Action<Source>? check, Catalog catalog)
     {
         var query = select.Expression ?? throw new SqlException("Only a single SELECT without EMIT CHANGES can be asked.");
-        return new QueryPlanner(
-            Find, source => catalog.Queries.Any(plan => plan.Sink.Name == source.Name), functions, Run.Create(topics, functions)).Plan(query);
+        var planner = new QueryPlanner(FindAndCheckSource, IsWrittenByQuery, functions, Run.Create(topics, functions));
+        return planner.Plan(query);
 
-        Source Find(SourceReference reference)
+        bool IsWrittenByQuery(Source source) => catalog.Queries.Any(plan => plan.Sink.Name == source.Name);
+
+        Source FindAndCheckSource(SourceReference reference)
         {
             var source = functions.Dialect.FindSource(reference, catalog);
             check?.Invoke(source);
@@ -129,22 +131,14 @@ internal sealed class Engine(
     /// <exception cref="SqlException">The statement is invalid, or is not a kind that changes the catalog.</exception>
     public Change? Prepare(Statement statement, SqlSettings settings, bool isOld = false, IStreamHost? maker = null) => statement switch
     {
-        CreateSource create => Catalog.MayCreate(create.Name, create.IsTable, create.OrReplace, create.IfNotExists, create.IsReadOnly)
-            ? Replacement.Check(Catalog, SourceCreation.Prepare(ViewCreation.Check(create, Catalog), settings, maker ?? host, isOld))
-            : null,
-        CreateAs create => Catalog.MayCreate(create.Name, create.IsTable, create.OrReplace, create.IfNotExists)
-            ? Replacement.Check(Catalog, new QueryCreation(Catalog, settings, maker ?? host, !isOld).Prepare(create), isOld)
-            : null,
-        CreateView create => Catalog.MayCreate(create.Name, create.IsTable ?? true, orReplace: false, create.IfNotExists)
-            ? new ViewCreation(Catalog, settings, maker ?? host).Prepare(create)
-            : null,
+        CreateSource create => PrepareCreateSource(create, settings, maker ?? host, isOld),
+        CreateAs create => PrepareCreateAs(create, settings, maker ?? host, isOld),
+        CreateView create => PrepareCreateView(create, settings, maker ?? host),
         InsertInto insert => new QueryCreation(Catalog, settings, maker ?? host, !isOld).Prepare(insert),
-        DropSource drop => Catalog.Sources.ContainsKey(drop.Name) ? Checked(RemovalOf(isOld ? drop : CheckUnused(drop)))
-            : drop.IfExists ? null
-            : throw SqlError.Of(SqlError.UndefinedTable, $"{drop.Name} does not exist. Add IF EXISTS to drop it only if it does."),
-        CreateType create => create.IfNotExists && Catalog.Types.ContainsKey(create.Name) ? null
-            : Checked(new AddType(create.Name, isOld ? create.Type : Nesting.Checked(create.Name, create.Type))),
-        DropType drop => drop.IfExists && !Catalog.Types.ContainsKey(drop.Name) ? null : Checked(new RemoveType(drop.Name)),
+        DropSource drop => PrepareDropSource(drop, isOld),
+        CreateType create => PrepareCreateType(create, isOld),
+        DropType { IfExists: true } drop when !Catalog.Types.ContainsKey(drop.Name) => null,
+        DropType drop => Checked(new RemoveType(drop.Name)),
         AlterSource alter => Extend(alter, isOld),
         PauseQuery pause => Checked(new PauseOrResume(pause.Id, IsPaused: true)),
         ResumeQuery resume => Checked(new PauseOrResume(resume.Id, IsPaused: false)),
@@ -163,7 +157,7 @@ internal sealed class Engine(
     /// <exception cref="SqlException">The change is no longer possible. Nothing was changed.</exception>
     public Plan? Apply(Change change, long number, string text)
     {
-        Plan? begun = null;
+        Plan? startedQuery = null;
         switch (change)
         {
             case AddSource add:
@@ -172,8 +166,8 @@ internal sealed class Engine(
                 Catalog = Catalog.With(add.Source with { Registry = host.Schemas });
                 break;
             case AddQuery add:
-                begun = Start(
-                    add with { Sink = add.Sink with { Registry = host.Schemas }, Settings = add.Settings.With(Settings.Known) }, number, text);
+                var sink = add.Sink with { Registry = host.Schemas };
+                startedQuery = Start(add with { Sink = sink, Settings = add.Settings.With(Settings.Known) }, number, text);
                 _number++;
                 break;
             case RemoveSource remove:
@@ -209,39 +203,102 @@ internal sealed class Engine(
                 break;
         }
 
-        return begun;
+        return startedQuery;
+    }
+
+    private AddSource? PrepareCreateSource(CreateSource create, SqlSettings settings, IStreamHost maker, bool isOld)
+    {
+        if (!Catalog.MayCreate(create.Name, create.IsTable, create.OrReplace, create.IfNotExists, create.IsReadOnly))
+        {
+            return null;
+        }
+
+        var catalog = Catalog;
+        var change = SourceCreation.Prepare(ViewCreation.Check(create, catalog), settings, maker, isOld);
+        return Replacement.Check(catalog, change);
+    }
+
+    private AddQuery? PrepareCreateAs(CreateAs create, SqlSettings settings, IStreamHost maker, bool isOld)
+    {
+        if (!Catalog.MayCreate(create.Name, create.IsTable, create.OrReplace, create.IfNotExists))
+        {
+            return null;
+        }
+
+        var catalog = Catalog;
+        var change = new QueryCreation(catalog, settings, maker, !isOld).Prepare(create);
+        return Replacement.Check(catalog, change, isOld);
+    }
+
+    private AddQuery? PrepareCreateView(CreateView create, SqlSettings settings, IStreamHost maker)
+    {
+        if (!Catalog.MayCreate(create.Name, create.IsTable ?? true, orReplace: false, create.IfNotExists))
+        {
+            return null;
+        }
+
+        return new ViewCreation(Catalog, settings, maker).Prepare(create);
+    }
+
+    private Change? PrepareDropSource(DropSource drop, bool isOld)
+    {
+        if (!Catalog.Sources.ContainsKey(drop.Name))
+        {
+            if (drop.IfExists)
+            {
+                return null;
+            }
+
+            throw SqlError.Of(
+                SqlError.UndefinedTable, $"{drop.Name} does not exist. Add IF EXISTS to drop it only if it does.");
+        }
+
+        if (!isOld)
+        {
+            CheckUnused(drop);
+        }
+
+        return Checked(RemovalOf(drop));
+    }
+
+    private Change? PrepareCreateType(CreateType create, bool isOld)
+    {
+        if (create.IfNotExists && Catalog.Types.ContainsKey(create.Name))
+        {
+            return null;
+        }
+
+        var type = isOld ? create.Type : Nesting.Checked(create.Name, create.Type);
+        return Checked(new AddType(create.Name, type));
     }
 
     /// <summary>Checks that nothing depends on the source. Not checked for replayed statements, which were accepted under another rule.</summary>
     /// <exception cref="SqlException">Other sources or queries need the source or its topic.</exception>
-    private DropSource CheckUnused(DropSource drop)
+    private void CheckUnused(DropSource drop)
     {
         var inserts = Queries.Where(query => !query.CreatesSink).ToList();
-        string IdsOf(Func<Plan, bool> uses) => string.Join(", ", inserts.Where(uses).Select(query => query.Id).Order(StringComparer.Ordinal));
-        var readers = IdsOf(query => query.Sources.Any(source => source.Name == drop.Name));
-        var writers = IdsOf(query => query.Sink.Name == drop.Name);
+        string JoinInsertIds(Func<Plan, bool> uses) => string.Join(", ", inserts.Where(uses).Select(query => query.Id).Order(StringComparer.Ordinal));
+        var readers = JoinInsertIds(query => query.Sources.Any(source => source.Name == drop.Name));
+        var writers = JoinInsertIds(query => query.Sink.Name == drop.Name);
         if (readers.Length + writers.Length > 0)
         {
             throw new SqlException(
                 $"{drop.Name} is in use by INSERT INTO queries (reading: [{readers}], writing: [{writers}]). TERMINATE them, then drop it.");
         }
 
-        if (Catalog.DerivedFrom(drop.Name) is { Count: > 0 } made)
+        if (Catalog.DerivedFrom(drop.Name) is { Count: > 0 } dependents)
         {
-            throw Needed(drop.Name, made);
+            throw Needed(drop.Name, dependents);
         }
 
         var topic = Find(drop.Name).Topic;
-        var others = string.Join(
-            ", ",
-            Sources.Where(source => source.Topic == topic && source.Name != drop.Name).Select(source => source.Name).Order(StringComparer.Ordinal));
+        var sourcesOnTopic = Sources.Where(source => source.Topic == topic && source.Name != drop.Name);
+        var others = string.Join(", ", sourcesOnTopic.Select(source => source.Name).Order(StringComparer.Ordinal));
         if (drop.DeletesTopic && others.Length > 0)
         {
             throw new SqlException(
                 $"The topic {topic} cannot be deleted while it also holds {others}. Drop those first, or leave out DELETE TOPIC.");
         }
-
-        return drop;
     }
 
     /// <exception cref="SqlException">The statement is for another kind of source.</exception>
@@ -263,8 +320,7 @@ internal sealed class Engine(
     }
 
     private static SqlException Needed(string name, IEnumerable<string> readers) =>
-        new(
-            $"{name} is the input of [{string.Join(", ", readers)}]. Drop those first.");
+        new($"{name} is the input of [{string.Join(", ", readers)}]. Drop those first.");
 
     private Change Checked(Change change)
     {
@@ -276,18 +332,9 @@ internal sealed class Engine(
     {
         switch (change)
         {
-            case RemoveSource remove when Find(remove.Name) is var source && source.IsTable != remove.IsTable:
-                throw new SqlException(
-                    $"{remove.Name} is a {(source.IsTable ? "table" : "stream")}. Use DROP {(source.IsTable ? "TABLE" : "STREAM")}.");
-            case RemoveSource remove
-                when Queries.Where(query => query.Sources.Any(source => source.Name == remove.Name))
-                    .Select(query => query.Sink.Name)
-                    .Distinct()
-                    .Order(StringComparer.Ordinal)
-                    .ToList() is { Count: > 0 } readers:
-                throw Needed(remove.Name, readers);
-            case RemoveSource { DeletesTopic: true } remove when Find(remove.Name).IsReadOnly:
-                throw new SqlException($"{remove.Name} was created as a read-only SOURCE, so its topic stays. Leave out DELETE TOPIC.");
+            case RemoveSource remove:
+                CheckRemovable(remove);
+                break;
             case PauseOrResume { Id: { } id } when !Queries.Any(query => query.Id == id):
                 throw new SqlException($"No query has the id {id}. SHOW QUERIES lists the ids.");
             case EndQuery { Id: { } id } when !Queries.Any(query => query.Id == id):
@@ -299,25 +346,79 @@ internal sealed class Engine(
         }
     }
 
+    private void CheckRemovable(RemoveSource remove)
+    {
+        var source = Find(remove.Name);
+        if (source.IsTable != remove.IsTable)
+        {
+            var kind = source.IsTable ? "table" : "stream";
+            throw new SqlException($"{remove.Name} is a {kind}. Use DROP {kind.ToUpperInvariant()}.");
+        }
+
+        var readers = Queries.Where(query => query.Sources.Any(input => input.Name == remove.Name));
+        var dependents = readers.Select(query => query.Sink.Name).Distinct().Order(StringComparer.Ordinal).ToList();
+        if (dependents.Count > 0)
+        {
+            throw Needed(remove.Name, dependents);
+        }
+
+        if (remove.DeletesTopic && source.IsReadOnly)
+        {
+            throw new SqlException(
+                $"{remove.Name} was created as a read-only SOURCE, so its topic stays. Leave out DELETE TOPIC.");
+        }
+    }
+
     private Plan Start(AddQuery add, long number, string text)
     {
+        Plan? replaced = null;
         if (add.CreatesSink)
         {
             Catalog.MayCreate(add.Sink.Name, add.Sink.IsTable, add.OrReplace, ifNotExists: false);
             Replacement.Check(Catalog, add);
+            replaced = Queries.FirstOrDefault(query => query.CreatesSink && query.Sink.Name == add.Sink.Name);
         }
 
         CheckExpected(add);
         ViewCreation.Check(add.Sink, Catalog);
-        // A query that replaces another keeps its id, and so continues where the old one stopped.
-        var replaced = add.CreatesSink ? Queries.FirstOrDefault(query => query.CreatesSink && query.Sink.Name == add.Sink.Name) : null;
+        var plan = CreatePlan(add, replaced, number, text);
+        _groups.Add(plan.Group);
+        if (replaced is not null)
+        {
+            End([replaced], isReplaced: true);
+        }
+
+        var catalog = add.CreatesSink ? Catalog.With(add.Sink, plan.Sources) : Catalog;
+        Catalog = catalog with { Queries = [.. Queries, plan] };
+        if (!plan.IsPaused)
+        {
+            host.Start(plan);
+        }
+        else if (replaced is { IsPaused: false })
+        {
+            host.Pause(plan.Id);
+        }
+
+        return plan;
+    }
+
+    private Plan CreatePlan(AddQuery add, Plan? replaced, long number, string text)
+    {
         var movesStreams = replaced?.MovesStreams ?? add.MovesStreams;
-        var firstSource = add.KeepsColumns ? replaced?.FirstSource ?? replaced?.Sources[0] : null;
+        Source? firstSource = null;
+        if (add.KeepsColumns && replaced is not null)
+        {
+            firstSource = replaced.FirstSource ?? replaced.Sources[0];
+        }
+
         var names = add.View?.Sources ?? [add.Query.From.Name, .. add.Query.Joins.Select(join => join.Source.Name)];
         List<Source> sources = [.. names.Select(Find)];
         var (topology, steps, problem) = TopologyOf(add, movesStreams, firstSource);
+        // A query that replaces another keeps its id, and so continues where the old one stopped.
         var id = replaced?.Id ?? FreeId(add, number);
-        var plan = new Plan(id, topology, add.Sink, sources)
+        // Never reuse a group: a terminated query with the same id may still have offsets and state in the cluster.
+        var unusedGroup = _groups.Contains(id) ? $"{id}_{number}" : id;
+        return new Plan(id, topology, add.Sink, sources)
         {
             Query = add.Query,
             View = add.View,
@@ -332,30 +433,29 @@ internal sealed class Engine(
             IsUnstartedCopy = add.IsPaused && (replaced?.IsUnstartedCopy ?? true),
             // The new query processes the records that the replaced query has not read yet.
             Begins = replaced is null ? add.Begins : replaced.Begins,
-            // Never reuse a group: a terminated query with the same id may still have offsets and state in the cluster.
-            Group = replaced?.Group ?? (_groups.Contains(id) ? $"{id}_{number}" : id),
+            Group = replaced?.Group ?? unusedGroup,
         };
-        _groups.Add(plan.Group);
-        End(replaced is null ? [] : [replaced], isReplaced: true);
-        Catalog = (add.CreatesSink ? Catalog.With(add.Sink, plan.Sources) : Catalog) with { Queries = [.. Queries, plan] };
-        if (!plan.IsPaused)
-        {
-            host.Start(plan);
-        }
-        else if (replaced is { IsPaused: false })
-        {
-            host.Pause(id);
-        }
-
-        return plan;
     }
 
     /// <summary>Another node may have saved the same id at the same time. After a loss of statements, a number may come twice too.</summary>
     private string FreeId(AddQuery add, long number)
     {
-        var numbered = (add with { Id = null }).IdAt(number);
-        return Enumerable.Range(2, int.MaxValue - 2).Select(suffix => $"{numbered}_{suffix}").Prepend(numbered).Prepend(add.IdAt(number))
-            .First(id => !Queries.Any(query => query.Id == id));
+        var preferredId = add.IdAt(number);
+        if (!IsInUse(preferredId))
+        {
+            return preferredId;
+        }
+
+        var numberedId = (add with { Id = null }).IdAt(number);
+        var candidate = numberedId;
+        for (var suffix = 2; IsInUse(candidate); suffix++)
+        {
+            candidate = $"{numberedId}_{suffix}";
+        }
+
+        return candidate;
+
+        bool IsInUse(string id) => Queries.Any(query => query.Id == id);
     }
 
     /// <summary>
@@ -373,8 +473,13 @@ internal sealed class Engine(
             }
 
             var planner = new Planner(Find, add.Settings.Functions, movesStreams: movesStreams);
-            var planned = add.Planned is { } existing && movesStreams == add.MovesStreams && firstSource is null ? existing
-                : planner.Plan(add.Query, add.CreatesSink ? null : add.Sink, firstSource: firstSource);
+            var planned = add.Planned;
+            if (planned is null || movesStreams != add.MovesStreams || firstSource is not null)
+            {
+                var existingSink = add.CreatesSink ? null : add.Sink;
+                planned = planner.Plan(add.Query, existingSink, firstSource: firstSource);
+            }
+
             planned.Write(add.Sink);
             return (planned.Builder.Build(), [], null);
         }
@@ -392,11 +497,11 @@ internal sealed class Engine(
     {
         foreach (var (name, schema) in add.Expected ?? new Dictionary<string, string>())
         {
-            var now = Find(name).Schema;
-            if (now != schema)
+            var currentSchema = Find(name).Schema;
+            if (currentSchema != schema)
             {
                 throw new SqlException(
-                    $"{name} was changed by another statement at the same time. It had the columns {schema}, and has {now}. "
+                    $"{name} was changed by another statement at the same time. It had the columns {schema}, and has {currentSchema}. "
                         + "Run the statement again.");
             }
         }
@@ -404,7 +509,8 @@ internal sealed class Engine(
 
     private void SetPaused(PauseOrResume change)
     {
-        foreach (var query in Queries.Where(query => (change.Id is null || query.Id == change.Id) && query.IsPaused != change.IsPaused).ToList())
+        var targets = Queries.Where(query => change.Id is null || query.Id == change.Id);
+        foreach (var query in targets.Where(query => query.IsPaused != change.IsPaused).ToList())
         {
             var changed = query with { IsPaused = change.IsPaused, IsUnstartedCopy = false };
             if (query.IsUnstartedCopy && change.NewGroups?.GetValueOrDefault(query.Id) is { } group)
