@@ -27,13 +27,21 @@ internal sealed class GroupPlanner
     /// <param name="firstSource">As <see cref="Execution.Plan.FirstSource"/>.</param>
     public GroupPlanner(FunctionCatalog functions, Input input, Query query, List<ResultItem> items, Source? firstSource)
     {
-        _rows = firstSource is null ? input.Rows : new OriginalColumns(new SourceInput(firstSource, alias: "").Scope.Columns, input.Scope.Columns);
+        if (firstSource is null)
+        {
+            _rows = input.Rows;
+        }
+        else
+        {
+            _rows = new OriginalColumns(new SourceInput(firstSource, alias: "").Scope.Columns, input.Scope.Columns);
+        }
+
         _functions = functions;
         _input = input;
         _query = query;
         _items = items;
         CheckBounds();
-        if (query.GroupBy.SelectMany(group => group.All).OfType<Call>().FirstOrDefault(call => functions.HasAggregate(call.Name)) is { } grouped)
+        if (FindAggregateCalls(query.GroupBy).FirstOrDefault() is { } grouped)
         {
             throw new SqlException($"The aggregate {grouped.Name} is computed from a group, so GROUP BY cannot use it.");
         }
@@ -41,11 +49,7 @@ internal sealed class GroupPlanner
         var compiler = new ExpressionCompiler(input.Scope, functions);
         _groups = [.. query.GroupBy.Select(compiler.Compile)];
         _groupTexts = [.. query.GroupBy.Select(group => ExpressionText.Of(input.Plain(group)))];
-        foreach (var call in items.Select(item => item.Value)
-            .Concat(query.Having is null ? [] : [query.Having])
-            .SelectMany(value => value.All)
-            .OfType<Call>()
-            .Where(call => functions.HasAggregate(call.Name)))
+        foreach (var call in FindAggregateCalls(AppendHaving(items.Select(item => item.Value))))
         {
             Add(call, compiler);
         }
@@ -57,6 +61,7 @@ internal sealed class GroupPlanner
             throw new SqlException("This GROUP BY computes nothing for its groups. Add an aggregate, such as COUNT(*), to SELECT or HAVING.");
         }
 
+        // The columns of a group's row: $G0, $G1 and so on are its grouping values, and $A0, $A1 its aggregates.
         _scope = new Scope(
         [
             .. _groups.Select((group, index) => new ScopeColumn(null, $"$G{index}", group.Type ?? SqlType.String)),
@@ -67,9 +72,23 @@ internal sealed class GroupPlanner
     }
 
     /// <summary>Whether the query groups by the record key, so that no repartitioning is needed.</summary>
-    private bool IsByKey => _input.Window is null
-        && (_groupTexts is [var only] && _input.SameAsKey.Any(key => ExpressionText.Of(key) == only)
-            || (_input is SourceInput && _input.Keys.Select(key => ExpressionText.Of(key[0])).SequenceEqual(_groupTexts)));
+    private bool IsByKey
+    {
+        get
+        {
+            if (_input.Window is not null)
+            {
+                return false;
+            }
+
+            if (_groupTexts is [var text] && _input.SameAsKey.Any(key => ExpressionText.Of(key) == text))
+            {
+                return true;
+            }
+
+            return _input is SourceInput && _input.Keys.Select(key => ExpressionText.Of(key[0])).SequenceEqual(_groupTexts);
+        }
+    }
 
     private IReadOnlyList<SqlType> KeyTypes => [.. _groups.Select(group => group.Type ?? SqlType.String)];
 
@@ -88,38 +107,14 @@ internal sealed class GroupPlanner
         var compiler = new ExpressionCompiler(_scope, _functions);
         var rewritten = _items.ConvertAll(item => item with { Value = Rewrite(item.Value) });
         var keys = Keys(rewritten);
-        var values = rewritten.Except(keys).Select(item => (item.Name, Value: compiler.Compile(item.Value))).ToList();
+        var valueItems = rewritten.Except(keys).ToList();
+        var values = valueItems.ConvertAll(item => (item.Name, Value: compiler.Compile(item.Value)));
         var having = _query.Having is null ? null : compiler.Condition(Rewrite(_query.Having, takesAliases: true));
         var compiled = values.ConvertAll(value => value.Value);
         // Most queries select their aggregates as they are, and need no row to compute them from.
-        var aggregates = rewritten.Except(keys).Select(item => Enumerable.Range(0, _aggregates.Count)
-            .FirstOrDefault(index => item.Value == new ColumnReference(null, $"$A{index}"), -1)).ToArray();
-        var isPlain = !aggregates.Contains(-1);
-        object?[] Result(object?[] state, KeyWindow? window) =>
-            isPlain ? Finished(state, aggregates) : Planner.Results(compiled, Finished(state, window));
-        bool Passes(object?[] state, KeyWindow? window) => Planner.Holds(having, Finished(state, window));
-
-        KStream<SqlKey, object?[]> results;
-        if (_query.Window is null)
-        {
-            var table = _input.IsTable
-                ? OfTable(builder, where)
-                : Grouped(builder, where).Aggregate(Initial, (key, row, state) => Apply(key, row, state, isRemoved: false), Store);
-            results = (having is null ? table : table.Filter((_, state) => Passes(state, null))).MapValues(state => Result(state, null)).ToStream();
-        }
-        else
-        {
-            KeyWindow Bounds(Window window) =>
-                new(window.Start.ToUnixTimeMilliseconds(), window.End.ToUnixTimeMilliseconds(), _query.Window.IsSession);
-            var readsBounds = QueryRules.ColumnsOf(_query, _items).Any(QueryRules.IsBound);
-            KeyWindow? Read(Window window) => readsBounds ? Bounds(window) : null;
-            var table = OfWindows(Grouped(builder, where), _query.Window);
-            results = (having is null ? table : table.Filter((key, state) => Passes(state, Read(key.Window))))
-                .MapValues((key, state) => Result(state, Read(key.Window)))
-                .ToStream()
-                .SelectKey((key, _) => new SqlKey(key.Key.Values, Bounds(key.Window)));
-        }
-
+        var aggregateIndexes = valueItems.Select(FindSelectedAggregate).ToArray();
+        var selectsOnlyAggregates = !aggregateIndexes.Contains(-1);
+        var results = _query.Window is null ? BuildUnwindowed() : BuildWindowed(_query.Window);
         return new PlannedQuery(
             builder,
             IsTable: true,
@@ -128,31 +123,95 @@ internal sealed class GroupPlanner
             _query.Window,
             _input,
             results);
+
+        KStream<SqlKey, object?[]> BuildUnwindowed()
+        {
+            var table = _input.IsTable ? OfTable(builder, where) : AggregateStream(builder, where);
+            if (having is not null)
+            {
+                table = table.Filter((_, state) => SatisfiesHaving(state, window: null));
+            }
+
+            return table.MapValues(state => ComputeResult(state, window: null)).ToStream();
+        }
+
+        KStream<SqlKey, object?[]> BuildWindowed(WindowClause clause)
+        {
+            var readsBounds = QueryRules.ColumnsOf(_query, _items).Any(QueryRules.IsBound);
+            var table = OfWindows(Grouped(builder, where), clause);
+            if (having is not null)
+            {
+                table = table.Filter((key, state) => SatisfiesHaving(state, GetBoundsIfRead(key.Window)));
+            }
+
+            return table.MapValues((key, state) => ComputeResult(state, GetBoundsIfRead(key.Window)))
+                .ToStream()
+                .SelectKey((key, _) => new SqlKey(key.Key.Values, ToKeyWindow(key.Window, clause)));
+
+            KeyWindow? GetBoundsIfRead(Window window) => readsBounds ? ToKeyWindow(window, clause) : null;
+        }
+
+        bool SatisfiesHaving(object?[] state, KeyWindow? window) => Planner.Holds(having, Finished(state, window));
+
+        object?[] ComputeResult(object?[] state, KeyWindow? window)
+        {
+            if (selectsOnlyAggregates)
+            {
+                return Finished(state, aggregateIndexes);
+            }
+
+            return Planner.Results(compiled, Finished(state, window));
+        }
     }
+
+    private static KeyWindow ToKeyWindow(Window window, WindowClause clause) =>
+        new(window.Start.ToUnixTimeMilliseconds(), window.End.ToUnixTimeMilliseconds(), clause.IsSession);
+
+    private static TimeSpan GetDefaultGrace(WindowClause window, bool isFinal)
+    {
+        // With EMIT FINAL the default grace period is zero, so that results are emitted as soon as their windows end.
+        var day = TimeSpan.FromDays(1);
+        return isFinal || window.Size >= day ? TimeSpan.Zero : day - window.Size;
+    }
+
+    private IEnumerable<Call> FindAggregateCalls(IEnumerable<Expression> expressions) =>
+        expressions.SelectMany(expression => expression.All).OfType<Call>().Where(call => _functions.HasAggregate(call.Name));
+
+    private IEnumerable<Expression> AppendHaving(IEnumerable<Expression> expressions) =>
+        _query.Having is null ? expressions : expressions.Append(_query.Having);
+
+    /// <returns>The index of the aggregate that an item selects unchanged; -1 for any other item.</returns>
+    private int FindSelectedAggregate(ResultItem item) => Enumerable.Range(0, _aggregates.Count)
+        .FirstOrDefault(index => item.Value == new ColumnReference(null, $"$A{index}"), -1);
 
     /// <summary>Finds the result columns that form the key: one for each grouping expression.</summary>
     private List<ResultItem> Keys(List<ResultItem> rewritten)
     {
-        var found = Enumerable.Range(0, _groups.Count)
+        var itemsByGroup = Enumerable.Range(0, _groups.Count)
             .Select(index => rewritten.Where(item => item.Value is ColumnReference { Name: var name } && name == $"$G{index}").ToList())
             .ToList();
-        if (found.Exists(items => items.Count == 0))
+        if (itemsByGroup.Exists(items => items.Count == 0))
         {
             throw ResultKeys.Missing([.. _query.GroupBy.Select(group => new[] { group })], _input, "grouping expression");
         }
 
-        if (found.Find(items => items.Count > 1) is { } several)
+        if (itemsByGroup.Find(items => items.Count > 1) is { } duplicates)
         {
-            throw ResultKeys.Twice($"more than once: {string.Join(" and ", several.Select(item => $"`{item.Name}`"))}");
+            throw ResultKeys.Twice($"more than once: {string.Join(" and ", duplicates.Select(item => $"`{item.Name}`"))}");
         }
 
-        return found.ConvertAll(items => items[0]);
+        return itemsByGroup.ConvertAll(items => items[0]);
     }
 
     private KTable<SqlKey, object?[]> OfTable(StreamsBuilder builder, Compiled? where)
     {
         var table = _input.Table(builder);
-        return (where is null ? table : table.Filter((_, row) => Planner.Holds(where, row)))
+        if (where is not null)
+        {
+            table = table.Filter((_, row) => Planner.Holds(where, row));
+        }
+
+        return table
             .GroupBy((_, row) => (HasGroup(row) ? Planner.KeyOf(_groups, row)! : null!, row), Store.Keys, _rows, Topic)
             .Aggregate(
                 Initial,
@@ -161,25 +220,43 @@ internal sealed class GroupPlanner
                 Store);
     }
 
+    private KTable<SqlKey, object?[]> AggregateStream(StreamsBuilder builder, Compiled? where) =>
+        Grouped(builder, where).Aggregate(Initial, (key, row, state) => Apply(key, row, state, isRemoved: false), Store);
+
     private KGroupedStream<SqlKey, object?[]> Grouped(StreamsBuilder builder, Compiled? where)
     {
-        // The topic that repartitions rows holds all their columns.
-        var rows = (IsByKey ? _input.Stream(builder, QueryRules.ColumnsOf(_query, _items)) : _input.Stream(builder))
-            .Filter((_, row) => row is not null && Planner.Holds(where, row) && HasGroup(row));
-        return IsByKey ? rows.GroupByKey(Store.Keys, _rows) : rows.GroupBy((_, row) => Planner.KeyOf(_groups, row)!, Store.Keys, _rows, Topic);
+        if (IsByKey)
+        {
+            var readColumns = QueryRules.ColumnsOf(_query, _items);
+            return _input.Stream(builder, readColumns).Filter(IsGroupable).GroupByKey(Store.Keys, _rows);
+        }
+
+        // Read all columns, because the repartition topic holds whole rows.
+        return _input.Stream(builder)
+            .Filter(IsGroupable)
+            .GroupBy((_, row) => Planner.KeyOf(_groups, row)!, Store.Keys, _rows, Topic);
+
+        bool IsGroupable(SqlKey? key, object?[]? row) => row is not null && Planner.Holds(where, row) && HasGroup(row);
     }
 
     private KTable<Windowed<SqlKey>, object?[]> OfWindows(KGroupedStream<SqlKey, object?[]> groups, WindowClause window)
     {
-        object?[] Add(SqlKey key, object?[] row, object?[] state) => Apply(key, row, state, isRemoved: false);
-        // With EMIT FINAL the default grace period is zero, so that results are emitted as soon as their windows end.
         var isFinal = _query.Emits == "FINAL";
-        var grace = window.Grace ?? (isFinal ? TimeSpan.Zero : TimeSpan.FromTicks(Math.Max(0, (TimeSpan.FromDays(1) - window.Size).Ticks)));
+        var grace = window.Grace ?? GetDefaultGrace(window, isFinal);
         var emit = isFinal ? EmitStrategy.OnWindowClose : EmitStrategy.OnWindowUpdate;
-        return window.IsSession ? groups.WindowedBy(new SessionWindows(window.Size, grace), emit).Aggregate(Initial, Add, Merge, Store)
-            : groups.WindowedBy(
-                window.Kind == "TUMBLING" ? TimeWindows.Tumbling(window.Size, grace) : TimeWindows.Hopping(window.Size, window.Advance, grace),
-                emit).Aggregate(Initial, Add, Store);
+        if (window.IsSession)
+        {
+            return groups.WindowedBy(new SessionWindows(window.Size, grace), emit).Aggregate(Initial, AddRow, Merge, Store);
+        }
+
+        var windows = window.Kind switch
+        {
+            "TUMBLING" => TimeWindows.Tumbling(window.Size, grace),
+            _ => TimeWindows.Hopping(window.Size, window.Advance, grace),
+        };
+        return groups.WindowedBy(windows, emit).Aggregate(Initial, AddRow, Store);
+
+        object?[] AddRow(SqlKey key, object?[] row, object?[] state) => Apply(key, row, state, isRemoved: false);
     }
 
     private void Add(Call call, ExpressionCompiler compiler)
@@ -190,7 +267,7 @@ internal sealed class GroupPlanner
             return;
         }
 
-        if (call.Arguments.SelectMany(argument => argument.All).OfType<Call>().Any(inner => _functions.HasAggregate(inner.Name)))
+        if (FindAggregateCalls(call.Arguments).Any())
         {
             throw new SqlException($"The aggregate {call.Name} is inside another aggregate. Compute the inner one in a query of its own.");
         }
@@ -227,22 +304,24 @@ internal sealed class GroupPlanner
             throw new SqlException("A table has no windows to aggregate in. Remove WINDOW, or read from a stream.");
         }
 
-        var calls = _items.SelectMany(item => item.Value.All).OfType<Call>().Where(call => _functions.HasAggregate(call.Name));
-        var wrong = _query.GroupBy.Concat(calls)
-            .Concat(_query.Having is null ? [] : [_query.Having])
+        var calls = FindAggregateCalls(_items.Select(item => item.Value));
+        var misplacedBound = AppendHaving(_query.GroupBy.Concat(calls))
             .SelectMany(part => part.All)
             .OfType<ColumnReference>()
             .FirstOrDefault(IsBound);
-        if (wrong is not null)
+        if (misplacedBound is not null)
         {
             throw new SqlException(
-                $"{wrong} is known only after rows are grouped into windows. Select it as a column, outside of any aggregate.");
+                $"{misplacedBound} is known only after rows are grouped into windows. Select it as a column, outside of any aggregate.");
         }
     }
 
     /// <summary>Whether a column is a bound of the query's own windows, and not of the source's windows.</summary>
-    private bool IsBound(ColumnReference column) =>
-        _query.Window is not null && QueryRules.IsBound(column.Name) && _input is SourceInput && _input.Scope.TryFind(column) is null;
+    private bool IsBound(ColumnReference column)
+    {
+        var hasOwnBounds = _query.Window is not null && _input is SourceInput;
+        return hasOwnBounds && QueryRules.IsBound(column.Name) && _input.Scope.TryFind(column) is null;
+    }
 
     private bool HasGroup(object?[] row)
     {
@@ -268,7 +347,8 @@ internal sealed class GroupPlanner
         {
             var (_, aggregate, arguments) = _aggregates[i];
             var values = Planner.Results(arguments, row);
-            next[_groups.Count + i] = (isRemoved ? aggregate.Remove! : aggregate.Add)(state[_groups.Count + i], values);
+            var update = isRemoved ? aggregate.Remove! : aggregate.Add;
+            next[_groups.Count + i] = update(state[_groups.Count + i], values);
         }
 
         return next;
@@ -302,7 +382,8 @@ internal sealed class GroupPlanner
             row[_groups.Count + i] = _aggregates[i].Aggregate.Finish(state[_groups.Count + i]);
         }
 
-        (row[^2], row[^1]) = (window?.Start, window?.End);
+        row[^2] = window?.Start;
+        row[^1] = window?.End;
         return row;
     }
 
@@ -319,12 +400,33 @@ internal sealed class GroupPlanner
         }
 
         var aggregate = _aggregates.FindIndex(entry => entry.Text == text);
-        return aggregate >= 0 ? new ColumnReference(null, $"$A{aggregate}")
-            : part is not ColumnReference reference ? null
-            : IsBound(reference) ? new ColumnReference(null, reference.Name)
-            : takesAliases && SelectAliases.Find(_query, reference) is { } aliased ? Rewrite(aliased)
-            : _input.Scope.TryFind(reference) is null ? throw _input.Scope.Unresolved(reference)
-            : throw new SqlException(
-                $"{reference} may differ between the rows of a group. Name it in GROUP BY, or put it into an aggregate such as LATEST_BY_OFFSET.");
+        if (aggregate >= 0)
+        {
+            return new ColumnReference(null, $"$A{aggregate}");
+        }
+
+        if (part is not ColumnReference reference)
+        {
+            return null;
+        }
+
+        if (IsBound(reference))
+        {
+            return new ColumnReference(null, reference.Name);
+        }
+
+        if (takesAliases && SelectAliases.Find(_query, reference) is { } aliased)
+        {
+            return Rewrite(aliased);
+        }
+
+        if (_input.Scope.TryFind(reference) is null)
+        {
+            throw _input.Scope.Unresolved(reference);
+        }
+
+        throw new SqlException(
+            $"{reference} may differ between the rows of a group. Name it in GROUP BY, or put it into an aggregate "
+                + "such as LATEST_BY_OFFSET.");
     });
 }

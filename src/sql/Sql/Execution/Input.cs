@@ -58,9 +58,23 @@ internal abstract class Input
 
     /// <summary>Qualifies every column reference in the same way, so that equivalent expressions compare equal.</summary>
     public Expression Plain(Expression expression) => expression.Replace(part =>
-        part is ColumnReference reference && Scope.TryFind(reference) is { } column ? new ColumnReference(column.Source, column.Name) : null);
+    {
+        if (part is ColumnReference reference && Scope.TryFind(reference) is { } column)
+        {
+            return new ColumnReference(column.Source, column.Name);
+        }
+
+        return null;
+    });
 
     /// <summary>Serializes keys so that each goes to the same partition as in <paramref name="partitioning"/>.</summary>
-    protected ISerde<SqlKey> KeysAs(Source? partitioning) =>
-        partitioning is null ? new KeySerde(KeyTypes, Window) : new KeyFormat(partitioning.CreateKeyFormat(), partitioning.Window);
+    protected ISerde<SqlKey> KeysAs(Source? partitioning)
+    {
+        if (partitioning is null)
+        {
+            return new KeySerde(KeyTypes, Window);
+        }
+
+        return new KeyFormat(partitioning.CreateKeyFormat(), partitioning.Window);
+    }
 }

@@ -22,20 +22,37 @@ internal sealed record JoinPartitioning(Source? Source, ISerde<SqlKey> Keys)
             return new JoinPartitioning(table, new KeyFormat(table.CreateKeyFormat(), table.Window));
         }
 
-        var first = left.IsKey ? left : right.IsKey ? right : null;
-        var source = first?.Input.Partitioning;
+        var keyedSides = Array.FindAll([left, right], side => side.IsKey);
+        var source = keyedSides.FirstOrDefault()?.Input.Partitioning;
         // Keys that contain schema ids may have different bytes on the two sides, so they need the internal key format.
-        var isOwn = source is null || new[] { left, right }.Any(side => side.IsKey && side.Input is SourceInput && side.Input.Partitioning is null);
-        return isOwn
-            ? new JoinPartitioning(null, new KeySerde([left.On.Type!], left.Input.Window))
-            : new JoinPartitioning(source, new KeyFormat(source!.CreateKeyFormat(), source.Window));
+        if (source is null || keyedSides.Any(side => side.Input is SourceInput { Partitioning: null }))
+        {
+            return new JoinPartitioning(null, new KeySerde([left.On.Type!], left.Input.Window));
+        }
+
+        return new JoinPartitioning(source, new KeyFormat(source.CreateKeyFormat(), source.Window));
     }
 
     /// <summary>Whether the records of a side are already partitioned in this way.</summary>
-    public bool Has(JoinSide side) => side.IsKey && side.Input.Partitioning is var own && (own, Source) switch
+    public bool Has(JoinSide side)
     {
-        (null, null) => side.Input is not SourceInput,
-        (null, _) or (_, null) => false,
-        _ => own.KeyFormat == Source.KeyFormat && (own.Window is null || !own.Window.IsSession || Source.Window is { IsSession: true }),
-    };
+        if (!side.IsKey)
+        {
+            return false;
+        }
+
+        var current = side.Input.Partitioning;
+        if (Source is null)
+        {
+            // Only the result of an earlier join is partitioned by the internal key format.
+            return current is null && side.Input is not SourceInput;
+        }
+
+        if (current is null || current.KeyFormat != Source.KeyFormat)
+        {
+            return false;
+        }
+
+        return current.Window is not { IsSession: true } || Source.Window is { IsSession: true };
+    }
 }

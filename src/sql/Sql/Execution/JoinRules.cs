@@ -8,6 +8,9 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
 {
     private string Names => $"{left.Input.Sources[^1].Name} {clause.Kind} {right.Input.Source.Name}";
 
+    /// <summary>The kind of the join as SQL spells it.</summary>
+    private string KindText => clause.Kind == "OUTER" ? "FULL OUTER" : clause.Kind;
+
     /// <exception cref="SqlException">The join is not supported.</exception>
     public void Check(Binary on, JoinPartitioning partitioning)
     {
@@ -16,17 +19,20 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
         CheckKinds();
         if (right.Input.IsTable && !right.IsKey)
         {
-            throw new SqlException(left.Input.IsTable
-                ? $"The right table is looked up by its primary key, which {condition} does not name. Compare with that key, or swap the tables."
-                : $"A stream looks up a table by its primary key, which {condition} does not name. Compare with that key.");
+            if (left.Input.IsTable)
+            {
+                throw new SqlException(
+                    $"The right table is looked up by its primary key, which {condition} does not name. "
+                        + "Compare with that key, or swap the tables.");
+            }
+
+            throw new SqlException(
+                $"A stream looks up a table by its primary key, which {condition} does not name. Compare with that key.");
         }
 
         if (isForeign && clause.Kind is "OUTER" or "RIGHT")
         {
-            throw new SqlException(
-                clause.Kind == "OUTER"
-                    ? $"A join by foreign key cannot be a FULL OUTER JOIN ({Names}). Use JOIN or LEFT JOIN."
-                    : $"A join by foreign key cannot be a RIGHT JOIN ({Names}). Use JOIN or LEFT JOIN.");
+            throw new SqlException($"A join by foreign key cannot be a {KindText} JOIN ({Names}). Use JOIN or LEFT JOIN.");
         }
 
         if (isForeign && left.Input is JoinedInput)
@@ -59,15 +65,16 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
 
         if (isRightTable && clause.Before is not null)
         {
+            var leftKind = isLeftTable ? "table" : "stream";
             throw new SqlException(
-                $"WITHIN is for two streams, and this join of a {(isLeftTable ? "table" : "stream")} with a table uses the table's current rows. "
+                $"WITHIN is for two streams, and this join of a {leftKind} with a table uses the table's current rows. "
                     + "Remove WITHIN.");
         }
 
         if (!isLeftTable && isRightTable && clause.Kind is "OUTER" or "RIGHT")
         {
             throw new SqlException(
-                $"Only the stream's rows drive a join with a table, so it cannot be a {(clause.Kind == "OUTER" ? "FULL OUTER" : "RIGHT")} JOIN "
+                $"Only the stream's rows drive a join with a table, so it cannot be a {KindText} JOIN "
                     + $"({Names}). Use JOIN or LEFT JOIN.");
         }
     }
@@ -75,30 +82,33 @@ internal sealed class JoinRules(JoinSide left, JoinSide right, JoinClause clause
     /// <summary>Windowed keys can be joined only with windowed keys, and windowed records cannot be repartitioned.</summary>
     private void CheckWindows(JoinPartitioning partitioning)
     {
-        var first = left.Input.Window;
-        var second = right.Input.Window;
-        if (first is null != second is null)
+        var leftWindow = left.Input.Window;
+        var rightWindow = right.Input.Window;
+        if ((leftWindow is null) != (rightWindow is null))
         {
-            static string TextOf(WindowClause? window) => window?.Kind ?? "not";
+            static string DescribeWindow(WindowClause? window) => window?.Kind ?? "not";
             throw new SqlException(
-                $"Both sides of a join need windows in their keys, or neither: `{NameOf(left)}` is {TextOf(first)} windowed, and `{NameOf(right)}` "
-                    + $"is {TextOf(second)} windowed.");
+                $"Both sides of a join need windows in their keys, or neither: `{NameOf(left)}` is {DescribeWindow(leftWindow)} windowed, and `{NameOf(right)}` "
+                    + $"is {DescribeWindow(rightWindow)} windowed.");
         }
 
-        if (first is null || second is null)
+        if (leftWindow is null || rightWindow is null)
         {
             return;
         }
 
-        if (first.IsSession != second.IsSession)
+        if (leftWindow.IsSession != rightWindow.IsSession)
         {
             throw new SqlException(
-                $"Keys with {first.Kind} windows never equal keys with {second.Kind} windows. Join sessions with sessions, and windows of a fixed "
+                $"Keys with {leftWindow.Kind} windows never equal keys with {rightWindow.Kind} windows. Join sessions with sessions, and windows of a fixed "
                     + "size with each other.");
         }
 
-        var isSame = (first.Kind, first.Size) == (second.Kind, second.Size) && left.Input.Source.KeyFormat == right.Input.Source.KeyFormat;
-        if (!left.IsKey || !right.IsKey || (partitioning.Source is not null && !isSame))
+        var haveSameKeyBytes = leftWindow.Kind == rightWindow.Kind
+            && leftWindow.Size == rightWindow.Size
+            && left.Input.Source.KeyFormat == right.Input.Source.KeyFormat;
+        var needsKeyConversion = partitioning.Source is not null && !haveSameKeyBytes;
+        if (!left.IsKey || !right.IsKey || needsKeyConversion)
         {
             throw QueryRules.NoPartitioningOfWindows();
         }

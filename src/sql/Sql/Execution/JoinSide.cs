@@ -34,7 +34,12 @@ internal sealed class JoinSide(Input input, Expression expression, string name, 
         if (IsKey)
         {
             var keyed = rows.Filter((key, row) => HasKey(key, row, isNullReported: row is not null));
-            return partitioning.Has(this) ? keyed : keyed.Repartition(keys: partitioning.Keys, values: input.Rows, name: topic);
+            if (partitioning.Has(this))
+            {
+                return keyed;
+            }
+
+            return keyed.Repartition(keys: partitioning.Keys, values: input.Rows, name: topic);
         }
 
         var on = On;
@@ -45,23 +50,39 @@ internal sealed class JoinSide(Input input, Expression expression, string name, 
     }
 
     /// <summary>As <see cref="Stream"/>, for a table.</summary>
-    public KTable<SqlKey, object?[]> Table(StreamsBuilder builder, JoinPartitioning partitioning) => partitioning.Has(this)
-        ? input.Table(builder)
-        : input.Stream(builder)
-            .Repartition(keys: partitioning.Keys, values: input.Rows, name: $"{name}SourceKeyed-SelectKey")
-            .ToTable(new Materialized<SqlKey, object?[]> { Name = $"{name}SourceKeyed-Materialize", Keys = partitioning.Keys, Values = input.Rows });
+    public KTable<SqlKey, object?[]> Table(StreamsBuilder builder, JoinPartitioning partitioning)
+    {
+        if (partitioning.Has(this))
+        {
+            return input.Table(builder);
+        }
+
+        var repartitioned = input.Stream(builder)
+            .Repartition(keys: partitioning.Keys, values: input.Rows, name: $"{name}SourceKeyed-SelectKey");
+        return repartitioned.ToTable(new Materialized<SqlKey, object?[]>
+        {
+            Name = $"{name}SourceKeyed-Materialize",
+            Keys = partitioning.Keys,
+            Values = input.Rows,
+        });
+    }
 
     private bool HasKey(SqlKey? key, object?[]? row, bool isNullReported)
     {
-        if (key is null && isNullReported)
+        if (key is not null)
+        {
+            return true;
+        }
+
+        if (isNullReported)
         {
             RowProblems.LeftOut("the key of the join is null", expression, row);
         }
-        else if (key is null)
+        else
         {
             RowProblems.Report(RowProblems.TakeFailure(row, expression));
         }
 
-        return key is not null;
+        return false;
     }
 }

@@ -40,31 +40,31 @@ internal sealed class JoinedInput : Input
             throw new SqlException($"'{right.Source.Name}' is on both sides of the join. Copy it with CREATE … AS SELECT, and join the copy.");
         }
 
-        if (clause.On is not Binary { Operator: "=" } on)
-        {
-            throw new SqlException(clause.On is Binary { Operator: "AND" or "OR" }
-                ? $"ON takes a single equality, and not {ExpressionText.Of(clause.On)}. Move the other conditions to WHERE."
-                : $"ON takes an equality between both sources, such as a.id = b.id, and not {ExpressionText.Of(clause.On)}.");
-        }
-
-        var isFlipped = IsOf(on.Right, left) && IsOf(on.Left, right);
-        if (!isFlipped && !(IsOf(on.Left, left) && IsOf(on.Right, right)))
-        {
-            throw new SqlException($"ON needs the columns of one source before = and those of the other after it, unlike {ExpressionText.Of(on)}.");
-        }
-
-        _leftSide = new JoinSide(left, isFlipped ? on.Right : on.Left, $"{prefix}Left", functions);
-        _rightSide = new JoinSide(right, isFlipped ? on.Left : on.Right, $"{prefix}Right", functions);
+        var on = RequireEquality(clause.On);
+        var (leftOperand, rightOperand) = AssignOperandsToSides(on, left, right);
+        _leftSide = new JoinSide(left, leftOperand, $"{prefix}Left", functions);
+        _rightSide = new JoinSide(right, rightOperand, $"{prefix}Right", functions);
         IsForeign = left.IsTable && !_leftSide.IsKey;
         _partitioning = JoinPartitioning.Of(_leftSide, _rightSide, movesStreams);
         new JoinRules(_leftSide, _rightSide, clause, IsForeign).Check(on, _partitioning);
 
-        SameAsKey = IsForeign ? left.SameAsKey : clause.Kind == "OUTER" ? [] : [.. _leftSide.SameAsKey, .. _rightSide.SameAsKey];
-        _keys = IsForeign ? [] : [.. SameAsKey.OfType<ColumnReference>().Distinct()];
+        if (IsForeign)
+        {
+            SameAsKey = left.SameAsKey;
+            _keys = [];
+        }
+        else
+        {
+            // In a full outer join, either side may be null, so neither always equals the key.
+            SameAsKey = clause.Kind == "OUTER" ? [] : [.. _leftSide.SameAsKey, .. _rightSide.SameAsKey];
+            _keys = [.. SameAsKey.OfType<ColumnReference>().Distinct()];
+        }
+
         Selectable = [.. left.Selectable.Where(column => column.Source is not null), .. right.Selectable];
         SelectableWithoutKey = [.. left.SelectableWithoutKey.Where(column => column.Source is not null), .. right.SelectableWithoutKey];
         IReadOnlyList<ScopeColumn> columns = [.. left.Scope.Columns, .. right.Scope.Columns];
-        if (prefix.Length == 0 && !IsForeign && _keys.Count == 0)
+        var isLastJoin = prefix.Length == 0;
+        if (isLastJoin && !IsForeign && _keys.Count == 0)
         {
             _ownKey = new ScopeColumn(null, FreeName(columns), _leftSide.On.Type!);
             Selectable = [_ownKey, .. Selectable];
@@ -89,8 +89,19 @@ internal sealed class JoinedInput : Input
 
     public override IReadOnlyList<ScopeColumn> Selectable { get; }
 
-    public override IReadOnlyList<IReadOnlyList<ColumnReference>> Keys =>
-        IsForeign ? _left.Keys : [_ownKey is null ? _keys : [new ColumnReference(null, _ownKey.Name)]];
+    public override IReadOnlyList<IReadOnlyList<ColumnReference>> Keys
+    {
+        get
+        {
+            if (IsForeign)
+            {
+                return _left.Keys;
+            }
+
+            var alternatives = _ownKey is null ? _keys : [new ColumnReference(null, _ownKey.Name)];
+            return [alternatives];
+        }
+    }
 
     public override IReadOnlyList<Expression> SameAsKey { get; }
 
@@ -109,18 +120,17 @@ internal sealed class JoinedInput : Input
             return Table(builder).ToStream();
         }
 
-        var left = _leftSide.Stream(builder, _partitioning, _right.IsTable ? _name : $"{_name}-left", _clause.Kind is "LEFT" or "OUTER");
+        var leftTopic = _right.IsTable ? _name : $"{_name}-left";
+        var left = _leftSide.Stream(builder, _partitioning, leftTopic, isOuter: _clause.Kind is "LEFT" or "OUTER");
         if (_right.IsTable)
         {
             var table = _rightSide.Table(builder, _partitioning);
-            return WithKey(_clause.Kind == "LEFT" ? left.LeftJoin(table, Merge) : left.Join(table, Merge));
+            var joined = _clause.Kind == "LEFT" ? left.LeftJoin(table, Merge) : left.Join(table, Merge);
+            return WithKey(joined);
         }
 
         var right = _rightSide.Stream(builder, _partitioning, $"{_name}-right", _clause.Kind is "RIGHT" or "OUTER");
-        var (before, after) = _clause.Kind == "RIGHT" ? (_clause.After!.Value, _clause.Before!.Value) : (_clause.Before!.Value, _clause.After!.Value);
-
-        // Without a grace period, ksqlDB emits unmatched records at once.
-        var windows = _clause.Grace is { } grace ? JoinWindows.Of(before, after, grace) : JoinWindows.Of(before, after, DefaultGrace).EmitEagerly();
+        var windows = CreateJoinWindows();
         var stores = new StreamJoined<SqlKey, object?[], object?[]>
         {
             StoreName = _name,
@@ -142,25 +152,7 @@ internal sealed class JoinedInput : Input
     {
         if (IsForeign)
         {
-            // Rows of the left table look up rows of the right table in the partition that the join's partitioning assigns.
-            var referring = _left.Table(builder);
-            var referred = _rightSide.Table(builder, _partitioning);
-            var on = _leftSide.On;
-            SqlKey? KeyOf(SqlKey key, object?[] row)
-            {
-                var foreignKey = Planner.KeyOf([on], row);
-                if (foreignKey is null && _clause.Kind != "LEFT")
-                {
-                    RowProblems.Report(RowProblems.TakeFailure(row, _leftSide.Expression));
-                }
-
-                return foreignKey;
-            }
-
-            var store = new Materialized<SqlKey, object?[]> { Name = $"{_name}-Materialize", Keys = new KeySerde(KeyTypes), Values = Rows };
-            return _clause.Kind == "LEFT"
-                ? referring.LeftJoin(referred, KeyOf, Merge, store, _name)
-                : referring.Join(referred, KeyOf, Merge, store, _name);
+            return JoinByForeignKey(builder);
         }
 
         var left = _leftSide.Table(builder, _partitioning);
@@ -174,6 +166,31 @@ internal sealed class JoinedInput : Input
             _ => left.Join(right, Merge),
         };
         return _ownKey is null ? joined : joined.MapValues((key, row) => (object?[])[.. row, key.Values[0]]);
+    }
+
+    private static Binary RequireEquality(Expression condition) => condition switch
+    {
+        Binary { Operator: "=" } equality => equality,
+        Binary { Operator: "AND" or "OR" } => throw new SqlException(
+            $"ON takes a single equality, and not {ExpressionText.Of(condition)}. Move the other conditions to WHERE."),
+        _ => throw new SqlException(
+            $"ON takes an equality between both sources, such as a.id = b.id, and not {ExpressionText.Of(condition)}."),
+    };
+
+    private static (Expression Left, Expression Right) AssignOperandsToSides(Binary on, Input left, Input right)
+    {
+        if (IsOf(on.Right, left) && IsOf(on.Left, right))
+        {
+            return (on.Right, on.Left);
+        }
+
+        if (IsOf(on.Left, left) && IsOf(on.Right, right))
+        {
+            return (on.Left, on.Right);
+        }
+
+        throw new SqlException(
+            $"ON needs the columns of one source before = and those of the other after it, unlike {ExpressionText.Of(on)}.");
     }
 
     private static bool IsOf(Expression expression, Input input)
@@ -192,6 +209,55 @@ internal sealed class JoinedInput : Input
         }
 
         return name;
+    }
+
+    private JoinWindows CreateJoinWindows()
+    {
+        var before = _clause.Before!.Value;
+        var after = _clause.After!.Value;
+        if (_clause.Kind == "RIGHT")
+        {
+            // A right join runs as a left join with swapped sides.
+            (before, after) = (after, before);
+        }
+
+        if (_clause.Grace is { } grace)
+        {
+            return JoinWindows.Of(before, after, grace);
+        }
+
+        // Without a grace period, ksqlDB emits unmatched records at once.
+        return JoinWindows.Of(before, after, DefaultGrace).EmitEagerly();
+    }
+
+    private KTable<SqlKey, object?[]> JoinByForeignKey(StreamsBuilder builder)
+    {
+        // Rows of the left table look up rows of the right table in the partition that the join's partitioning assigns.
+        var left = _left.Table(builder);
+        var right = _rightSide.Table(builder, _partitioning);
+        var store = new Materialized<SqlKey, object?[]>
+        {
+            Name = $"{_name}-Materialize",
+            Keys = new KeySerde(KeyTypes),
+            Values = Rows,
+        };
+        if (_clause.Kind == "LEFT")
+        {
+            return left.LeftJoin(right, ExtractForeignKey, Merge, store, _name);
+        }
+
+        return left.Join(right, ExtractForeignKey, Merge, store, _name);
+    }
+
+    private SqlKey? ExtractForeignKey(SqlKey key, object?[] row)
+    {
+        var foreignKey = Planner.KeyOf([_leftSide.On], row);
+        if (foreignKey is null && _clause.Kind != "LEFT")
+        {
+            RowProblems.Report(RowProblems.TakeFailure(row, _leftSide.Expression));
+        }
+
+        return foreignKey;
     }
 
     private object?[] Merge(object?[]? left, object?[]? right) =>

@@ -8,6 +8,13 @@ namespace Milena.Sql.Execution;
 /// The window of a key. Topics store both ends of a session window, but only the start of other windows, which are therefore equal if
 /// their starts are equal.
 /// </summary>
+/// <remarks>
+/// The bytes of a windowed key, with big-endian times:
+/// <code>
+/// session windows   key | end (8 bytes) | start (8 bytes)
+/// other windows     key | start (8 bytes)
+/// </code>
+/// </remarks>
 /// <param name="Start">In milliseconds since 1970.</param>
 internal sealed record KeyWindow(long Start, long End, bool IsSession)
 {
@@ -29,10 +36,12 @@ internal sealed record KeyWindow(long Start, long End, bool IsSession)
         }
 
         var start = BinaryPrimitives.ReadInt64BigEndian(key[^sizeof(long)..]);
-        return new KeyWindow(
-            start,
-            window.IsSession ? BinaryPrimitives.ReadInt64BigEndian(key[^length..]) : start + (long)window.Size.TotalMilliseconds,
-            window.IsSession);
+        if (window.IsSession)
+        {
+            return new KeyWindow(start, BinaryPrimitives.ReadInt64BigEndian(key[^length..]), IsSession: true);
+        }
+
+        return new KeyWindow(start, start + (long)window.Size.TotalMilliseconds, IsSession: false);
     }
 
     public void Write(IBufferWriter<byte> destination)

@@ -20,18 +20,18 @@ internal sealed class NewKey
         }
 
         var compiler = new ExpressionCompiler(input.Scope, functions);
-        var taken = input.Scope.Columns.Select(column => column.Name).ToHashSet();
-        var numbers = 0;
+        var usedNames = input.Scope.Columns.Select(column => column.Name).ToHashSet();
+        var nextNumber = 0;
         foreach (var expression in expressions.Where(expression => expression is not Literal { Value: null }))
         {
             var type = compiler.Compile(expression).Type
                 ?? throw new SqlException($"PARTITION BY needs a type, and {ExpressionText.Of(expression)} has none.");
-            _parts.Add(
-                (
-                    expression,
-                    expression is ColumnReference reference
-                        ? input.Scope.TryFind(reference)!
-                        : new ScopeColumn(null, Projection.NameOf(expression, taken, ref numbers), type)));
+            var column = expression switch
+            {
+                ColumnReference reference => input.Scope.TryFind(reference)!,
+                _ => new ScopeColumn(null, Projection.NameOf(expression, usedNames, ref nextNumber), type),
+            };
+            _parts.Add((expression, column));
         }
     }
 
@@ -54,10 +54,7 @@ internal sealed class NewKey
     public IReadOnlyList<IReadOnlyList<Expression>> Wanted => _parts.ConvertAll(part => new[] { part.Value });
 
     /// <summary>Replaces the column names that a star generated with the key expressions that they stand for.</summary>
-    public List<ResultItem> Resolve(List<ResultItem> items) => items.ConvertAll(item => item.Value is ColumnReference { Source: null } reference
-        && _parts.Find(part => part.Value is not ColumnReference && part.Column.Name == reference.Name).Value is { } value
-            ? item with { Value = value }
-            : item);
+    public List<ResultItem> Resolve(List<ResultItem> items) => items.ConvertAll(ResolveItem);
 
     /// <summary>
     /// Compiles the function that computes the new key. A record without a value has only its old key, so key parts that need other columns are null.
@@ -65,12 +62,14 @@ internal sealed class NewKey
     public Func<SqlKey?, object?[]?, SqlKey?> Compile(FunctionCatalog functions)
     {
         var compiler = new ExpressionCompiler(_input.Scope, functions);
-        var old = _input.Keys.Select(names => _input.Scope.Find(names[0])).ToList();
+        var oldKeyColumns = _input.Keys.Select(names => _input.Scope.Find(names[0])).ToList();
         var parts = _parts.ConvertAll(part => compiler.Compile(part.Value));
-        var ofKey = _parts.ConvertAll(part =>
-            part.Value.All.OfType<ColumnReference>().All(reference => old.Contains(_input.Scope.Find(reference)))
-                ? compiler.Compile(part.Value)
-                : new Compiled(SqlType.String, _ => null));
+        var partsFromOldKey = _parts.ConvertAll(part =>
+        {
+            var columns = part.Value.All.OfType<ColumnReference>().Select(_input.Scope.Find);
+            var readsOnlyOldKey = columns.All(oldKeyColumns.Contains);
+            return readsOnlyOldKey ? compiler.Compile(part.Value) : new Compiled(SqlType.String, _ => null);
+        });
         return (key, row) =>
         {
             if (row is not null)
@@ -78,13 +77,31 @@ internal sealed class NewKey
                 return Planner.KeyOf(parts, row);
             }
 
-            var withKey = new object?[_input.Scope.Columns.Count];
-            for (var i = 0; i < old.Count && key is not null; i++)
+            var keyOnlyRow = new object?[_input.Scope.Columns.Count];
+            for (var i = 0; i < oldKeyColumns.Count; i++)
             {
-                withKey[old[i]] = key.Values[i];
+                keyOnlyRow[oldKeyColumns[i]] = key?.Values[i];
             }
 
-            return Planner.KeyOf(ofKey, withKey);
+            return Planner.KeyOf(partsFromOldKey, keyOnlyRow);
         };
+    }
+
+    private ResultItem ResolveItem(ResultItem item)
+    {
+        if (item.Value is not ColumnReference { Source: null } reference)
+        {
+            return item;
+        }
+
+        foreach (var (value, column) in _parts)
+        {
+            if (value is not ColumnReference && column.Name == reference.Name)
+            {
+                return item with { Value = value };
+            }
+        }
+
+        return item;
     }
 }

@@ -9,13 +9,13 @@ namespace Milena.Sql.Execution;
 /// An internal topic stores values by position, and both queries read it: the new query reads the remaining records, and the old query reads until
 /// its node learns of the replacement. Grouping and aggregate functions cannot change, so no step after the topic needs a newer column.
 /// </remarks>
-internal sealed class OriginalColumns(IReadOnlyList<ScopeColumn> first, IReadOnlyList<ScopeColumn> now) : ISerde<object?[]>
+internal sealed class OriginalColumns(IReadOnlyList<ScopeColumn> original, IReadOnlyList<ScopeColumn> current) : ISerde<object?[]>
 {
-    private readonly RowSerde _rows = new([.. first.Select(column => column.Type)]);
+    private readonly RowSerde _rows = new([.. original.Select(column => column.Type)]);
 
     /// <summary>The current position of each original column in a row; -1 for a header column that the source no longer has.</summary>
     private readonly int[] _places =
-        [.. first.Select(column => now.ToList().FindIndex(scopeColumn => (scopeColumn.Name, scopeColumn.Type) == (column.Name, column.Type)))];
+        [.. original.Select(column => current.ToList().FindIndex(scopeColumn => (scopeColumn.Name, scopeColumn.Type) == (column.Name, column.Type)))];
 
     public void Write(object?[] value, IBufferWriter<byte> destination)
     {
@@ -31,7 +31,7 @@ internal sealed class OriginalColumns(IReadOnlyList<ScopeColumn> first, IReadOnl
     public object?[] Read(ReadOnlySpan<byte> bytes)
     {
         var written = _rows.Read(bytes);
-        var row = new object?[now.Count];
+        var row = new object?[current.Count];
         for (var i = 0; i < written.Length; i++)
         {
             if (_places[i] >= 0)

@@ -29,21 +29,33 @@ internal sealed record PlannedQuery(
     public void Write(Source sink)
     {
         var format = sink.CreateValueFormat();
-        var timed = RowTime.Of(sink) is { } time ? Results.ProcessValues(time.Writer) : Results;
-        var stream = format.IsBare ? timed.MapValues(row => row is [null] ? null! : row) : timed;
+        var stream = Results;
+        if (RowTime.Of(sink) is { } time)
+        {
+            stream = stream.ProcessValues(time.Writer);
+        }
+
+        if (format.IsBare)
+        {
+            // An unwrapped single value that is null becomes a record without a value.
+            stream = stream.MapValues(row => row is [null] ? null! : row);
+        }
+
         if (sink.Keys.Count == 0)
         {
             stream.SelectKey<SqlKey?>((_, _) => null).To(sink.Topic, NoKey, format);
+            return;
         }
-        else
+
+        var keys = sink.CreateKeyFormat();
+        var keySerde = new KeyFormat(keys, sink.Window);
+        if (sink.Window is null)
         {
-            var keys = sink.CreateKeyFormat();
-            stream.To(
-                sink.Topic,
-                new KeyFormat(keys, sink.Window),
-                format,
-                sink.Window is null ? null : (topic, key, _, partitions) => PartitionOf(key, keys, topic, partitions));
+            stream.To(sink.Topic, keySerde, format);
+            return;
         }
+
+        stream.To(sink.Topic, keySerde, format, (topic, key, _, partitions) => PartitionOf(key, keys, topic, partitions));
     }
 
     /// <summary>Partitions by the key without its window, so that all windows of a key are in one partition, as in Kafka Streams.</summary>
@@ -54,7 +66,8 @@ internal sealed record PlannedQuery(
             return null;
         }
 
-        var bytes = _keyWithoutWindow ??= new ArrayBufferWriter<byte>();
+        _keyWithoutWindow ??= new ArrayBufferWriter<byte>();
+        var bytes = _keyWithoutWindow;
         bytes.ResetWrittenCount();
         keys.Write(key.Values, bytes);
         return Partitioners.Murmur2(topic, bytes.WrittenSpan, true, partitions);

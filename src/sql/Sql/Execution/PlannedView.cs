@@ -54,17 +54,20 @@ internal sealed class PlannedView
     /// <exception cref="SqlException">The query is invalid, or cannot be kept current.</exception>
     public static PlannedView Of(ViewQuery query, Catalog catalog, FunctionCatalog functions, ViewOptions options, Action<Source>? check = null)
     {
-        var postgres = !query.IsPostgres ? null
-            : catalog.Postgres ?? throw SqlError.Of(SqlError.FeatureNotSupported, "PostgreSQL's dialect is not available here.");
-        var expression = postgres?.Parse(query.Text) ?? (Parser.Parse(query.Text, catalog.Types) is [Select { Expression: { } pull }]
-            ? pull
-            : throw new SqlException("EMIT stands only at the end of the whole query."));
+        IPostgresViews? postgres = null;
+        if (query.IsPostgres)
+        {
+            postgres = catalog.Postgres
+                ?? throw SqlError.Of(SqlError.FeatureNotSupported, "PostgreSQL's dialect is not available here.");
+        }
+
+        var expression = postgres?.Parse(query.Text) ?? ParseKsqlQuery(query.Text, catalog);
         var dialect = postgres?.CreateDialect(query, catalog) ?? KsqlDialect.Instance;
         // A plan may keep its callback, and must not keep earlier queries alive through it.
         var sources = new Catalog { Sources = catalog.Sources, MaySuggest = _ => false };
-        return new PlannedView(expression, ViewPlan.Of(expression, functions.With(dialect), Find, options), postgres);
+        return new PlannedView(expression, ViewPlan.Of(expression, functions.With(dialect), FindAndCheckSource, options), postgres);
 
-        Source Find(SourceReference reference)
+        Source FindAndCheckSource(SourceReference reference)
         {
             var source = dialect.FindSource(reference, sources);
             check?.Invoke(source);
@@ -77,25 +80,32 @@ internal sealed class PlannedView
     /// <exception cref="SqlException">There are too many names, or two columns have the same.</exception>
     public Source ToSource(string name, string topic, IReadOnlyList<string> names)
     {
-        var given = Plan.Keys.Concat(Plan.Values).Select((column, at) => column with { Name = names.ElementAtOrDefault(at) ?? column.Name }).ToList();
-        if (names.Count > given.Count)
+        var resultColumns = Plan.Keys.Concat(Plan.Values).Select((column, index) => column with { Name = names.ElementAtOrDefault(index) ?? column.Name }).ToList();
+        if (names.Count > resultColumns.Count)
         {
-            throw SqlError.Of(SqlError.SyntaxError, $"The view has {names.Count} column names, and its query only {given.Count} columns.");
+            throw SqlError.Of(SqlError.SyntaxError, $"The view has {names.Count} column names, and its query only {resultColumns.Count} columns.");
         }
 
-        var columns = given.ConvertAll(column => Dialect?.RecordColumnOf(column) ?? column);
-        if (columns.CountBy(column => column.Name).FirstOrDefault(same => same.Value > 1).Key is { } twice)
+        var columns = resultColumns.ConvertAll(column => Dialect?.RecordColumnOf(column) ?? column);
+        if (columns.CountBy(column => column.Name).FirstOrDefault(occurrences => occurrences.Value > 1).Key is { } duplicate)
         {
-            throw SqlError.Of(SqlError.DuplicateColumn, $"Two columns of the result have the name {twice}. Rename one with AS.");
+            throw SqlError.Of(SqlError.DuplicateColumn, $"Two columns of the result have the name {duplicate}. Rename one with AS.");
         }
 
-        List<Column> exact = [.. given.Zip(columns, (column, stored) => column with { Name = stored.Name })];
-        var keys = Plan.Keys.Count;
+        List<Column> exact = [.. resultColumns.Zip(columns, (column, stored) => column with { Name = stored.Name })];
+        var keyCount = Plan.Keys.Count;
         var isExact = Dialect is not null && !exact.TrueForAll(column => Dialect.IsPlain(column.Type));
-        return new Source(name, Plan.IsTable, topic, columns[..keys], columns[keys..])
+        var hasRoundedKey = isExact && columns[..keyCount].Exists(IsRounded);
+        var keyFormat = keyCount switch
         {
-            KeyFormat = keys == 0 ? "NONE" : isExact && columns[..keys].Exists(IsRounded) ? ExactColumns.Format : "JSON",
-            Exact = isExact ? new ExactColumns(exact[..keys], exact[keys..], Dialect!) : null,
+            0 => "NONE",
+            _ when hasRoundedKey => ExactColumns.Format,
+            _ => "JSON",
+        };
+        return new Source(name, Plan.IsTable, topic, columns[..keyCount], columns[keyCount..])
+        {
+            KeyFormat = keyFormat,
+            Exact = isExact ? new ExactColumns(exact[..keyCount], exact[keyCount..], Dialect!) : null,
             IsMaintained = true,
         };
 
@@ -116,7 +126,8 @@ internal sealed class PlannedView
         var results = Plan.Build(builder);
         if (sink.IsTable)
         {
-            results.To(sink.Topic, sink.Keys.Count == 0 ? new RowIds() : new KeyFormat(exact.CreateKeyFormat()), exact.CreateValueFormat());
+            ISerde<SqlKey> keySerde = sink.Keys.Count == 0 ? new RowIds() : new KeyFormat(exact.CreateKeyFormat());
+            results.To(sink.Topic, keySerde, exact.CreateValueFormat());
         }
         else
         {
@@ -127,6 +138,16 @@ internal sealed class PlannedView
 
         static bool HaveSameTypes(IReadOnlyList<Column> saved, IReadOnlyList<Column> planned) =>
             saved.Select(column => column.Type).SequenceEqual(planned.Select(column => column.Type));
+    }
+
+    private static QueryExpression ParseKsqlQuery(string text, Catalog catalog)
+    {
+        if (Parser.Parse(text, catalog.Types) is not [Select { Expression: { } expression }])
+        {
+            throw new SqlException("EMIT stands only at the end of the whole query.");
+        }
+
+        return expression;
     }
 
     /// <summary>The record keys of a table without key columns: one opaque string.</summary>

@@ -32,17 +32,14 @@ internal sealed class Planner(
 
         rules.Check();
         var newKey = query.PartitionBy.Count == 0 ? null : new NewKey(query.PartitionBy, input, functions);
-        IReadOnlyList<ScopeColumn> all = newKey?.Selectable
-            ?? (isForReader || input is JoinedInput ? input.Selectable : [.. input.Selectable.Where(column => !QueryRules.IsBound(column.Name))]);
-        var items = Projection.Of(
-            query.Items, input.Scope, query.Items.Any(item => item is { IsAll: true, Value: null }) ? all : input.Selectable, functions);
+        var starColumns = GetStarColumns(query, input, newKey, isForReader);
+        var items = Projection.Of(query.Items, input.Scope, starColumns, functions);
         items = Fit(newKey?.Resolve(items) ?? items, into);
         var names = items.ConvertAll(item => item.Name);
         var keys = new List<int?>();
         if (isForReader)
         {
-            (items, keys) = WithKey(
-                items, input, newKey?.Wanted ?? (query.GroupBy.Count > 0 ? [.. query.GroupBy.Select(group => new[] { group })] : input.Keys));
+            (items, keys) = WithKey(items, input, GetKeyExpressions(query, input, newKey));
         }
         else
         {
@@ -50,9 +47,20 @@ internal sealed class Planner(
         }
 
         var where = query.Where is null ? null : new ExpressionCompiler(input.Scope, functions).Condition(query.Where);
-        var planned = query.GroupBy.Count > 0 ? new GroupPlanner(functions, input, query, items, firstSource).Plan(new StreamsBuilder(), where)
-            : input.IsTable ? PlanTable(input, items, where)
-            : PlanStream(input, newKey, items, where, QueryRules.ColumnsOf(query, items));
+        PlannedQuery planned;
+        if (query.GroupBy.Count > 0)
+        {
+            planned = new GroupPlanner(functions, input, query, items, firstSource).Plan(new StreamsBuilder(), where);
+        }
+        else if (input.IsTable)
+        {
+            planned = PlanTable(input, items, where);
+        }
+        else
+        {
+            planned = PlanStream(input, newKey, items, where, QueryRules.ColumnsOf(query, items));
+        }
+
         if (planned.Values.Count <= 0)
         {
             throw new SqlException("The query selects only its key. Select a column for the value too, or copy the key with AS_VALUE.");
@@ -79,12 +87,18 @@ internal sealed class Planner(
     /// <param name="report">Null for the listener of <see cref="RowProblems"/>.</param>
     internal static bool Holds(Compiled? condition, object?[]? row, Action<RowProblem?>? report = null)
     {
-        if (condition is null || (row is not null && Try(condition, row) is true))
+        if (condition is null)
         {
             return true;
         }
 
-        (report ?? RowProblems.Report)(RowProblems.TakeFailure(row, condition.Source));
+        if (row is not null && Try(condition, row) is true)
+        {
+            return true;
+        }
+
+        report ??= RowProblems.Report;
+        report(RowProblems.TakeFailure(row, condition.Source));
         return false;
     }
 
@@ -100,29 +114,84 @@ internal sealed class Planner(
         return values is [] or [null] ? null : new SqlKey(values);
     }
 
+    private static IReadOnlyList<ScopeColumn> GetStarColumns(Query query, Input input, NewKey? newKey, bool isPushQuery)
+    {
+        var hasStar = query.Items.Any(item => item is { IsAll: true, Value: null });
+        if (!hasStar)
+        {
+            return input.Selectable;
+        }
+
+        if (newKey is not null)
+        {
+            return newKey.Selectable;
+        }
+
+        if (isPushQuery || input is JoinedInput)
+        {
+            return input.Selectable;
+        }
+
+        return [.. input.Selectable.Where(column => !QueryRules.IsBound(column.Name))];
+    }
+
+    /// <returns>For each key column of the result, the expressions that have its value.</returns>
+    private static IReadOnlyList<IReadOnlyList<Expression>> GetKeyExpressions(Query query, Input input, NewKey? newKey)
+    {
+        if (newKey is not null)
+        {
+            return newKey.Wanted;
+        }
+
+        if (query.GroupBy.Count > 0)
+        {
+            return [.. query.GroupBy.Select(group => new[] { group })];
+        }
+
+        return input.Keys;
+    }
+
     /// <summary>For a push query: puts the key columns first, and turns all selected columns into value columns.</summary>
     /// <returns>The columns, and for each selected column the index of the key column that it repeats.</returns>
     private static (List<ResultItem> Items, List<int?> Keys) WithKey(
         List<ResultItem> items, Input input, IReadOnlyList<IReadOnlyList<Expression>> key)
     {
-        var texts = key.Select(part => part.Select(expression => ExpressionText.Of(input.Plain(expression))).ToList()).ToList();
-        var repeated = items.ConvertAll(item =>
-            texts.FindIndex(part => part.Contains(ExpressionText.Of(input.Plain(item.Value)))) is >= 0 and var index ? index : (int?)null);
-        return (
-            [
-                .. key.Select((part, index) => new ResultItem($"$K{index}", part[0])),
-                .. items.Select((item, index) =>
-                    new ResultItem($"$V{index}", repeated[index] is null ? item.Value : new Call("AS_VALUE", [item.Value]))),
-            ],
-            repeated);
+        var keyTexts = key.Select(alternatives => alternatives.Select(Normalize).ToList()).ToList();
+        var columns = key.Select((alternatives, index) => new ResultItem($"$K{index}", alternatives[0])).ToList();
+        var repeatedKeys = new List<int?>();
+        foreach (var (index, item) in items.Index())
+        {
+            var keyIndex = keyTexts.FindIndex(texts => texts.Contains(Normalize(item.Value)));
+            if (keyIndex >= 0)
+            {
+                columns.Add(new ResultItem($"$V{index}", new Call("AS_VALUE", [item.Value])));
+                repeatedKeys.Add(keyIndex);
+            }
+            else
+            {
+                columns.Add(new ResultItem($"$V{index}", item.Value));
+                repeatedKeys.Add(null);
+            }
+        }
+
+        return (columns, repeatedKeys);
+
+        string Normalize(Expression expression) => ExpressionText.Of(input.Plain(expression));
     }
 
-    private static List<(Column Column, Compiled Value)> Columns(List<ResultItem> items, ExpressionCompiler compiler) => [.. items.Select(item =>
+    private static List<(Column Column, Compiled Value)> Columns(List<ResultItem> items, ExpressionCompiler compiler)
     {
-        var value = compiler.Compile(item.Value);
-        var type = value.Type ?? throw new SqlException("A selected NULL has no type for its column. Give it one, as in CAST(NULL AS STRING).");
-        return (new Column(item.Name, type), value);
-    })];
+        var columns = new List<(Column Column, Compiled Value)>();
+        foreach (var item in items)
+        {
+            var value = compiler.Compile(item.Value);
+            var type = value.Type ?? throw new SqlException(
+                "A selected NULL has no type for its column. Give it one, as in CAST(NULL AS STRING).");
+            columns.Add((new Column(item.Name, type), value));
+        }
+
+        return columns;
+    }
 
     /// <summary>
     /// Casts numeric literals to the decimal type of the target column at the same position. NULL and incomplete constructors take the type of
@@ -131,30 +200,49 @@ internal sealed class Planner(
     private static List<ResultItem> Fit(List<ResultItem> items, Source? into)
     {
         var columns = into?.Keys.Concat(into.Values).ToList() ?? [];
-        return [.. items.Select((item, index) =>
-            index < columns.Count && columns[index].Type is DecimalType digits
-                && item.Value is Literal { Value: int or long or decimal or WideDecimal }
-                ? item with { Value = new Cast(item.Value, digits) }
-                : into?.Values.FirstOrDefault(column => column.Name == item.Name) is { } target
-                    ? item with { Value = TargetTyping.OfResults.Apply(item.Value, target.Type) }
-                    : item)];
+        return [.. items.Select(ApplyTargetType)];
+
+        ResultItem ApplyTargetType(ResultItem item, int index)
+        {
+            var isExactLiteral = item.Value is Literal { Value: int or long or decimal or WideDecimal };
+            if (isExactLiteral && index < columns.Count && columns[index].Type is DecimalType decimalType)
+            {
+                return item with { Value = new Cast(item.Value, decimalType) };
+            }
+
+            if (into?.Values.FirstOrDefault(column => column.Name == item.Name) is { } target)
+            {
+                return item with { Value = TargetTyping.OfResults.Apply(item.Value, target.Type) };
+            }
+
+            return item;
+        }
     }
 
-    private PlannedQuery PlanStream(Input input, NewKey? newKey, List<ResultItem> items, Compiled? where, HashSet<string> read)
+    private PlannedQuery PlanStream(Input input, NewKey? newKey, List<ResultItem> items, Compiled? where, HashSet<string> readColumns)
     {
         var tableCalls = new TableCalls(items, input.Scope, functions);
         var compiler = new ExpressionCompiler(tableCalls.Scope, functions);
-        var (keys, values) = ResultKeys.Divide(
-            tableCalls.Items, newKey?.Wanted ?? input.Keys, input, newKey is null ? input.KeyRole : "partitioning expression");
+        var keyRole = newKey is null ? input.KeyRole : "partitioning expression";
+        var (keys, values) = ResultKeys.Divide(tableCalls.Items, newKey?.Wanted ?? input.Keys, input, keyRole);
         var keyColumns = Columns(keys, compiler);
         var valueColumns = Columns(values, compiler);
         var builder = new StreamsBuilder();
-        var rows = input.Stream(builder, read);
-        var filtered = tableCalls.Expand(where is null ? rows : rows.Filter((_, row) => Holds(where, row)));
+        var rows = input.Stream(builder, readColumns);
+        if (where is not null)
+        {
+            rows = rows.Filter((_, row) => Holds(where, row));
+        }
+
+        rows = tableCalls.Expand(rows);
+        if (newKey is not null)
+        {
+            var computeKey = newKey.Compile(functions);
+            rows = rows.SelectKey((key, row) => computeKey(key, row)!);
+        }
+
         var compiledValues = valueColumns.ConvertAll(column => column.Value);
-        var select = newKey?.Compile(functions);
-        var keyed = select is null ? filtered : filtered.SelectKey((key, row) => select(key, row)!);
-        var results = keyed.MapValues(row => row is null ? null! : Results(compiledValues, row));
+        var results = rows.MapValues(row => row is null ? null! : Results(compiledValues, row));
         return new PlannedQuery(
             builder,
             IsTable: false,
@@ -174,8 +262,12 @@ internal sealed class Planner(
         var compiledValues = valueColumns.ConvertAll(column => column.Value);
         var builder = new StreamsBuilder();
         var table = input.Table(builder);
-        var filtered = where is null ? table : table.Filter((_, row) => Holds(where, row));
-        var results = filtered.MapValues(row => Results(compiledValues, row)).ToStream();
+        if (where is not null)
+        {
+            table = table.Filter((_, row) => Holds(where, row));
+        }
+
+        var results = table.MapValues(row => Results(compiledValues, row)).ToStream();
         return new PlannedQuery(
             builder,
             IsTable: true,
@@ -196,19 +288,25 @@ internal sealed class Planner(
                 .SelectMany(expression => expression.All)
                 .OfType<ColumnReference>()
                 .Any(column => QueryRules.IsOfEachRecord(column.Name));
-        SourceInput Of(SourceReference reference, string? name) =>
-            new(sourceOf(reference.Name), reference.Known, name, requiresTimes, needsPseudocolumns);
-        // Stores and internal topics have ksqlDB's names. There, the result of a join is the left side of the next join.
-        string PrefixOf(int join) => string.Concat(Enumerable.Repeat("L_", query.Joins.Count - 1 - join));
-        var nameWithoutJoin = query.GroupBy.Count == 0 ? null : "KsqlTopic";
-        Input input = Of(query.From, query.Joins.Count == 0 ? nameWithoutJoin : $"KafkaTopic_{PrefixOf(0)}Left");
+        string? firstName = null;
+        if (query.Joins.Count > 0)
+        {
+            firstName = $"KafkaTopic_{GetJoinPrefix(0)}Left";
+        }
+        else if (query.GroupBy.Count > 0)
+        {
+            firstName = "KsqlTopic";
+        }
+
+        Input input = CreateSourceInput(query.From, firstName);
         for (var i = 0; i < query.Joins.Count; i++)
         {
-            var right = Of(query.Joins[i].Source, $"KafkaTopic_{PrefixOf(i)}Right");
-            var joined = new JoinedInput(input, right, query.Joins[i], PrefixOf(i), functions, movesStreams);
+            var right = CreateSourceInput(query.Joins[i].Source, $"KafkaTopic_{GetJoinPrefix(i)}Right");
+            var joined = new JoinedInput(input, right, query.Joins[i], GetJoinPrefix(i), functions, movesStreams);
             var leftCount = partitionsOf?.Invoke(input.Source.Topic);
             var rightCount = partitionsOf?.Invoke(right.Source.Topic);
-            if (!joined.IsForeign && leftCount is not null && rightCount is not null && leftCount != rightCount)
+            var countsDiffer = leftCount is not null && rightCount is not null && leftCount != rightCount;
+            if (countsDiffer && !joined.IsForeign)
             {
                 throw new SqlException(
                     $"`{query.From.Known}` has {leftCount} partitions and `{right.Alias}` has {rightCount}, but a join needs equal numbers. "
@@ -219,5 +317,11 @@ internal sealed class Planner(
         }
 
         return input;
+
+        SourceInput CreateSourceInput(SourceReference reference, string? name) =>
+            new(sourceOf(reference.Name), reference.Known, name, requiresTimes, needsPseudocolumns);
+
+        // Stores and internal topics have ksqlDB's names. There, a join's result is the left side of the next join.
+        string GetJoinPrefix(int join) => string.Concat(Enumerable.Repeat("L_", query.Joins.Count - 1 - join));
     }
 }
