@@ -32,12 +32,12 @@ internal static class BytePool
 
         lock (Gate)
         {
-            foreach (var place in Large)
+            foreach (var slot in Large)
             {
                 // Skip a much larger array: the caller's memory limits would not count the excess.
-                if (place.TryGetTarget(out var array) && array.Length >= minimumLength && array.Length / 2 <= minimumLength)
+                if (slot.TryGetTarget(out var array) && array.Length >= minimumLength && array.Length / 2 <= minimumLength)
                 {
-                    place.SetTarget(null);
+                    slot.SetTarget(null);
                     return array;
                 }
             }
@@ -64,7 +64,7 @@ internal static class BytePool
 
         lock (Gate)
         {
-            Array.Find(Large, static place => !place.TryGetTarget(out _))?.SetTarget(array);
+            Array.Find(Large, static slot => !slot.TryGetTarget(out _))?.SetTarget(array);
         }
     }
 }

@@ -3,11 +3,26 @@ namespace Milena.Model;
 /// <summary>Looks into an exception: serializers, functions and plug-ins wrap what they catch.</summary>
 internal static class Causes
 {
-    /// <summary>Whether the exception, or any that has caused it, is such a one.</summary>
-    public static bool Any(Exception? error, Func<Exception, bool> isIt) =>
-        error is not null
-        && (isIt(error)
-            || (error is AggregateException all ? all.InnerExceptions.Any(exception => Any(exception, isIt)) : Any(error.InnerException, isIt)));
+    /// <summary>Whether the exception or any of its inner exceptions matches.</summary>
+    public static bool Any(Exception? error, Func<Exception, bool> matches)
+    {
+        if (error is null)
+        {
+            return false;
+        }
+
+        if (matches(error))
+        {
+            return true;
+        }
+
+        if (error is AggregateException aggregate)
+        {
+            return aggregate.InnerExceptions.Any(inner => Any(inner, matches));
+        }
+
+        return Any(error.InnerException, matches);
+    }
 
     /// <summary>Whether memory has run out. This is not the record's fault, so no record may be skipped because of it.</summary>
     /// <remarks>

@@ -51,14 +51,16 @@ internal static partial class DiskSync
             return;
         }
 
-        int descriptor;
-        while ((descriptor = Open(path, ReadOnly)) < 0)
+        var descriptor = Open(path, ReadOnly);
+        while (descriptor < 0)
         {
             var error = Marshal.GetLastPInvokeError();
             if (error != Interrupted)
             {
                 throw new IOException($"Cannot open the folder '{path}' to sync it: {Marshal.GetPInvokeErrorMessage(error)}.", error);
             }
+
+            descriptor = Open(path, ReadOnly);
         }
 
         using var folder = new SafeFileHandle(descriptor, ownsHandle: true);

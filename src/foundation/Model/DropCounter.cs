@@ -23,7 +23,7 @@ internal sealed class DropCounter(TimeProvider time, DropReport? earlier = null)
     {
         lock (_lock)
         {
-            Advance().Read += count;
+            AdvanceToCurrentMinute().Read += count;
         }
     }
 
@@ -38,13 +38,13 @@ internal sealed class DropCounter(TimeProvider time, DropReport? earlier = null)
         lock (_lock)
         {
             var leadingZeros = long.LeadingZeroCount(_total);
-            Advance().Dropped += count;
+            AdvanceToCurrentMinute().Dropped += count;
             _total += count;
             _last = cause with
             {
-                Cause = Cut(cause.Cause)!,
-                Field = Cut(cause.Field),
-                Position = Cut(cause.Position),
+                Cause = TruncateText(cause.Cause)!,
+                Field = TruncateText(cause.Field),
+                Position = TruncateText(cause.Position),
                 Timestamp = time.GetUtcNow().ToUnixTimeMilliseconds(),
             };
             return long.LeadingZeroCount(_total) < leadingZeros;
@@ -65,16 +65,24 @@ internal sealed class DropCounter(TimeProvider time, DropReport? earlier = null)
     {
         lock (_lock)
         {
-            Advance();
+            AdvanceToCurrentMinute();
             return new DropReport(_total, _minutes.Sum(minute => minute.Dropped), _minutes.Sum(minute => minute.Read), _last);
         }
     }
 
-    private static string? Cut(string? text) => text is { Length: > MaxTextLength }
-        ? $"{text[..(char.IsHighSurrogate(text[MaxTextLength - 1]) ? MaxTextLength - 1 : MaxTextLength)]}…"
-        : text;
+    private static string? TruncateText(string? text)
+    {
+        if (text is null || text.Length <= MaxTextLength)
+        {
+            return text;
+        }
 
-    private Minute Advance()
+        var splitsSurrogatePair = char.IsHighSurrogate(text[MaxTextLength - 1]);
+        var length = splitsSurrogatePair ? MaxTextLength - 1 : MaxTextLength;
+        return $"{text[..length]}…";
+    }
+
+    private Minute AdvanceToCurrentMinute()
     {
         var now = (long)time.GetElapsedTime(_startedAt).TotalMinutes;
         if (_current?.Number != now)

@@ -18,9 +18,20 @@ public sealed record DropReport(long Total, long Recent, long RecentRead, DropCa
     public double RecentShare => Recent == 0 ? 0 : (double)Recent / Math.Max(Recent, RecentRead);
 
     /// <summary>The count and the last cause, in sentences.</summary>
-    public override string ToString() => Last is null ? "No record was dropped."
-        : Total == 1 ? $"1 record was dropped: {Last}"
-        : string.Create(CultureInfo.InvariantCulture, $"{Total} records were dropped. The last: {Last}");
+    public override string ToString()
+    {
+        if (Last is null)
+        {
+            return "No record was dropped.";
+        }
+
+        if (Total == 1)
+        {
+            return $"1 record was dropped: {Last}";
+        }
+
+        return string.Create(CultureInfo.InvariantCulture, $"{Total} records were dropped. The last: {Last}");
+    }
 
     internal static DropReport Sum(IReadOnlyCollection<DropReport> parts) => new(
         parts.Sum(part => part.Total),
@@ -45,19 +56,36 @@ public sealed record DropCause(
 
     /// <summary>The drop of a reader whose offset was no longer in the log.</summary>
     /// <returns>Null for a gap of one offset, which may be only the marker of a transaction.</returns>
-    internal static DropCause? OfSkip(TopicPartition partition, long offset, long nextOffset) => nextOffset - offset <= 1 ? null : new(
-        string.Create(CultureInfo.InvariantCulture, $"{Deleted}, and reading went on at offset {nextOffset}"),
-        Topic: partition.Topic, Partition: partition.Partition, Offset: offset);
+    internal static DropCause? OfSkip(TopicPartition partition, long offset, long nextOffset)
+    {
+        if (nextOffset - offset <= 1)
+        {
+            return null;
+        }
+
+        var cause = string.Create(CultureInfo.InvariantCulture, $"{Deleted}, and reading went on at offset {nextOffset}");
+        return new DropCause(cause, Topic: partition.Topic, Partition: partition.Partition, Offset: offset);
+    }
 
     /// <summary>A sentence such as <c>topic orders, partition 0, offset 7, field TOTAL: its value cannot be read as INTEGER.</c></summary>
     public override string ToString()
     {
-        string?[] parts =
-        [
-            Topic is null ? Position : string.Create(CultureInfo.InvariantCulture, $"topic {Topic}, partition {Partition}, offset {Offset}"),
-            Field is null ? null : $"field {Field}",
-        ];
-        var place = string.Join(", ", parts.OfType<string>());
+        var parts = new List<string>();
+        if (Topic is not null)
+        {
+            parts.Add(string.Create(CultureInfo.InvariantCulture, $"topic {Topic}, partition {Partition}, offset {Offset}"));
+        }
+        else if (Position is not null)
+        {
+            parts.Add(Position);
+        }
+
+        if (Field is not null)
+        {
+            parts.Add($"field {Field}");
+        }
+
+        var place = string.Join(", ", parts);
         var sentence = $"{Cause.TrimEnd().TrimEnd('.')}.";
         return place.Length == 0 ? sentence : $"{place}: {sentence}";
     }

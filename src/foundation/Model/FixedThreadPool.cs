@@ -38,10 +38,21 @@ internal static class FixedThreadPool
         ThreadPool.GetMinThreads(out var min, out var minPorts);
         ThreadPool.GetMaxThreads(out var max, out var maxPorts);
         var workers = (2 * min) + SpareWorkers;
-        if (AppContext.GetData(KeepAliveSetting) is not "-1"
-            || !OwnThreads.CanStart(workers + OtherThreads)
-            || !ThreadPool.SetMaxThreads(max, maxPorts)
-            || !ThreadPool.SetMinThreads(workers, minPorts))
+        var keepsIdleWorkers = AppContext.GetData(KeepAliveSetting) is "-1";
+        if (!keepsIdleWorkers || !OwnThreads.CanStart(workers + OtherThreads))
+        {
+            return false;
+        }
+
+        // Setting the current maximum changes nothing, but fails if the runtime's configuration fixes it.
+        var canSetMaximum = ThreadPool.SetMaxThreads(max, maxPorts);
+        if (!canSetMaximum)
+        {
+            return false;
+        }
+
+        var hasRaisedMinimum = ThreadPool.SetMinThreads(workers, minPorts);
+        if (!hasRaisedMinimum)
         {
             return false;
         }
@@ -61,12 +72,12 @@ internal static class FixedThreadPool
         var missing = new CountdownEvent(Thread.CurrentThread.IsThreadPoolThread ? workers - 1 : workers);
         for (var i = 0; i < missing.InitialCount; i++)
         {
-            ThreadPool.UnsafeQueueUserWorkItem(Occupy, missing, preferLocal: false);
+            ThreadPool.UnsafeQueueUserWorkItem(OccupyWorker, missing, preferLocal: false);
         }
 
         return missing.Wait(StartTimeout);
 
-        static void Occupy(CountdownEvent missing)
+        static void OccupyWorker(CountdownEvent missing)
         {
             missing.Signal();
             missing.Wait(StartTimeout);

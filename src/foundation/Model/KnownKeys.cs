@@ -19,8 +19,11 @@ internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = fal
     /// <summary>The message about a key that is not known.</summary>
     /// <param name="nearest">Null if no key is near.</param>
     /// <param name="noun">What the key is, such as a variable.</param>
-    public static string Describe(string key, string? nearest, string noun = "setting") =>
-        $"Unknown {noun} '{Shown(key)}'.{(nearest is null ? "" : $" The nearest known one is '{nearest}'.")}";
+    public static string Describe(string key, string? nearest, string noun = "setting")
+    {
+        var suggestion = nearest is null ? "" : $" The nearest known one is '{nearest}'.";
+        return $"Unknown {noun} '{Shown(key)}'.{suggestion}";
+    }
 
     /// <summary>A key as messages show it. A slip in a file can make a value part of its key, or a line of a certificate a key.</summary>
     public static string Shown(string key)
@@ -28,7 +31,8 @@ internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = fal
         var start = key.Length - key.AsSpan().TrimStart().Length;
         var separator = key.AsSpan().Trim().IndexOfAny("=: \t\r\n");
         var name = separator < 0 ? key : key[..(start + separator)];
-        var length = name.Length > MaxWordLength && !name.AsSpan().ContainsAny("._-") ? 0 : Math.Min(name.Length, MaxShownLength);
+        var looksLikeSecret = name.Length > MaxWordLength && !name.AsSpan().ContainsAny("._-");
+        var length = looksLikeSecret ? 0 : Math.Min(name.Length, MaxShownLength);
         return length < key.Length ? $"{key[..length]}..." : key;
     }
 
@@ -42,19 +46,30 @@ internal sealed class KnownKeys(IEnumerable<string> names, bool ignoreCase = fal
     {
         var known = _names.Concat(WithoutEffect?._names ?? []).Where(name => !name.EndsWith('*')).ToList();
         var current = key.Replace("whitelist", "include", StringComparison.Ordinal).Replace("blacklist", "exclude", StringComparison.Ordinal);
-        return Spelling.FindMistyped(key, known) ?? Spelling.Nearest(current, known.Where(name => MayBeMeant(current, name, known)));
+        return Spelling.FindMistyped(key, known) ?? Spelling.Nearest(current, known.Where(name => IsPlausibleSuggestion(current, name, known)));
     }
 
     /// <returns>Null for a key that has an effect, else a warning.</returns>
-    public string? Check(string key) => Has(key) ? null
-        : WithoutEffect?.Has(key) == true ? $"The setting '{Shown(key)}' has no effect here."
-        : Describe(key, Nearest(key));
+    public string? Check(string key)
+    {
+        if (Has(key))
+        {
+            return null;
+        }
+
+        if (WithoutEffect?.Has(key) == true)
+        {
+            return $"The setting '{Shown(key)}' has no effect here.";
+        }
+
+        return Describe(key, Nearest(key));
+    }
 
     /// <summary>The warnings about some keys, in the order of the keys' names.</summary>
     public IEnumerable<string> Check(IEnumerable<string> keys) => keys.Order(StringComparer.Ordinal).Select(Check).OfType<string>();
 
     /// <summary>Rules out a name that shares too few words with a key, and one that only stands above it, as <c>transforms</c> does.</summary>
-    private static bool MayBeMeant(string key, string name, List<string> known)
+    private static bool IsPlausibleSuggestion(string key, string name, List<string> known)
     {
         var keyWords = key.AsSpan().Count('.') + 1;
         var nameWords = name.AsSpan().Count('.') + 1;

@@ -32,16 +32,22 @@ public static class NodeReports
     /// <summary>The settings that carry a report: <c>NAME.0</c>, <c>NAME.1</c> and so on.</summary>
     /// <param name="text">In ASCII.</param>
     public static IEnumerable<(string Name, string Value)> Split(string name, string text) =>
-        text.Chunk(PieceLength).Select((piece, index) => (PieceOf(name, index), new string(piece)));
+        text.Chunk(PieceLength).Select((piece, index) => (FormatPieceName(name, index), new string(piece)));
 
     /// <summary>Puts a report together from the settings that hold its parts.</summary>
     /// <param name="find">The value of a setting; null if there is none.</param>
     /// <returns>Null if there is no such report.</returns>
-    public static string? Join(string name, Func<string, string?> find) =>
-        string.Concat(Enumerable.Range(0, int.MaxValue).Select(index => find(PieceOf(name, index))).TakeWhile(piece => piece is not null))
-            is { Length: > 0 } text
-            ? text
-            : null;
+    public static string? Join(string name, Func<string, string?> find)
+    {
+        var pieces = new List<string>();
+        while (find(FormatPieceName(name, pieces.Count)) is { } piece)
+        {
+            pieces.Add(piece);
+        }
 
-    private static string PieceOf(string name, int index) => string.Create(CultureInfo.InvariantCulture, $"{name}.{index}");
+        var report = string.Concat(pieces);
+        return report.Length > 0 ? report : null;
+    }
+
+    private static string FormatPieceName(string name, int index) => string.Create(CultureInfo.InvariantCulture, $"{name}.{index}");
 }

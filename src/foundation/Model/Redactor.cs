@@ -19,16 +19,28 @@ internal sealed partial class Redactor(string placeholder = Redactor.Hidden)
     private const int ShortestHidden = 4;
 
     /// <summary>The longest first, because one may contain another.</summary>
-    private ImmutableArray<string> _known = [];
+    private ImmutableArray<string> _knownSecrets = [];
 
     /// <summary>Whether the name or the value of a setting indicates a secret. A reference such as <c>${env:KEY}</c> is none.</summary>
     /// <param name="name">The setting's name.</param>
     /// <param name="value">Null for none.</param>
     /// <param name="isDeclared">Whether the setting's definition calls it a password.</param>
-    public static bool IsSecret(string name, string? value, bool isDeclared = false) => value is { Length: > 0 } && !Reference().IsMatch(value)
-        && (isDeclared || Embedded().IsMatch(value) || (IsSecretName(name) && !bool.TryParse(value, out _)));
+    public static bool IsSecret(string name, string? value, bool isDeclared = false)
+    {
+        if (string.IsNullOrEmpty(value) || ProviderReferencePattern().IsMatch(value))
+        {
+            return false;
+        }
 
-    public static bool IsSecretName(string name) => Telling().IsMatch(name) && !Harmless().IsMatch(name);
+        if (isDeclared || EmbeddedSecretPattern().IsMatch(value))
+        {
+            return true;
+        }
+
+        return IsSecretName(name) && !bool.TryParse(value, out _);
+    }
+
+    public static bool IsSecretName(string name) => SecretNamePattern().IsMatch(name) && !HarmlessSuffixPattern().IsMatch(name);
 
     /// <summary>Whether a value is what an output shows in place of a secret.</summary>
     public static bool IsPlaceholder(string? value) => value is Hidden or HiddenInPlans or HiddenInConsole;
@@ -45,34 +57,35 @@ internal sealed partial class Redactor(string placeholder = Redactor.Hidden)
             return;
         }
 
-        var found = Embedded().Matches(secret).Select(match => match.Value[match.Groups["before"].Length..].Trim(' ', '"', '\''))
+        var found = EmbeddedSecretPattern().Matches(secret).Select(match => match.Value[match.Groups["before"].Length..].Trim(' ', '"', '\''))
             // Braces may quote the secret. A bar, an ampersand or a space may belong to it, or begin the next header or setting.
             .SelectMany(part => new[] { part, part.Split('|')[0], part.Split('&')[0], part.Split(' ')[0], part.Trim('{', '}') })
             .Append(secret.Trim())
             .SelectMany(text => new[] { text, Uri.EscapeDataString(text), Uri.UnescapeDataString(text) })
             .Where(text => text.Length >= ShortestHidden)
             .ToList();
-        ImmutableInterlocked.Update(ref _known, known => [.. known.Union(found).OrderByDescending(text => text.Length)]);
+        ImmutableInterlocked.Update(ref _knownSecrets, known => [.. known.Union(found).OrderByDescending(text => text.Length)]);
     }
 
     /// <summary>The text without the secrets that were added, and without what looks like a password in a URL or a list of settings.</summary>
-    public string Hide(string text) => Embedded().Replace(HideKnown(text), "${before}" + placeholder);
+    public string Hide(string text) => EmbeddedSecretPattern().Replace(HideKnown(text), "${before}" + placeholder);
 
     /// <summary>The text without the secrets that were added. Fast enough for each record, and leaves examples in a message as they are.</summary>
-    public string HideKnown(string text) => _known.Aggregate(text, (rest, secret) => rest.Replace(secret, placeholder, StringComparison.Ordinal));
+    public string HideKnown(string text) =>
+        _knownSecrets.Aggregate(text, (rest, secret) => rest.Replace(secret, placeholder, StringComparison.Ordinal));
 
     [GeneratedRegex(
         @"passw|passphrase|[._]pass$|pwd|secret|credential|user\.info|jaas|token|authorization|scram$|ssl[._]key$"
             + "|(private|keystore|api|access|account|license)[._-]?key",
         RegexOptions.IgnoreCase)]
-    private static partial Regex Telling();
+    private static partial Regex SecretNamePattern();
 
     [GeneratedRegex(
         @"[._](url|uri|location|path|type|source|class|provider|method|ms|mode|property|tokenkeypath|seconds|algorithm)$", RegexOptions.IgnoreCase)]
-    private static partial Regex Harmless();
+    private static partial Regex HarmlessSuffixPattern();
 
     [GeneratedRegex(@"^(\$\{[^:{}]+:[^{}]+\}:?)+\z")]
-    private static partial Regex Reference();
+    private static partial Regex ProviderReferencePattern();
 
     /// <summary>
     /// A secret within a URL, a connection string, JSON, SQL, a header or a PEM block. The group <c>before</c> is the text that announces it.
@@ -98,5 +111,5 @@ internal sealed partial class Redactor(string placeholder = Redactor.Hidden)
         | (?<before>-----BEGIN[A-Z ]{1,20}PRIVATE[ ]KEY-----) [\s\S]{1,16384}? (?=-----END)
         """,
         RegexOptions.IgnoreCase | RegexOptions.IgnorePatternWhitespace | RegexOptions.ExplicitCapture)]
-    private static partial Regex Embedded();
+    private static partial Regex EmbeddedSecretPattern();
 }

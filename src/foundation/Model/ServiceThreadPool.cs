@@ -44,7 +44,7 @@ internal sealed class ServiceThreadPool : SynchronizationContext
         lock (_gate)
         {
             _queue.Enqueue(work);
-            if (HasBacklog && _inSlots.Count < Slots && TakeIdle() is { } worker)
+            if (HasBacklog && _inSlots.Count < Slots && TakeIdleWorker() is { } worker)
             {
                 GiveSlot(worker);
                 signal = worker.Signal;
@@ -97,7 +97,7 @@ internal sealed class ServiceThreadPool : SynchronizationContext
                     return false;
                 }
 
-                idle = TakeIdle();
+                idle = TakeIdleWorker();
                 if (idle is null)
                 {
                     added = new Worker();
@@ -133,7 +133,7 @@ internal sealed class ServiceThreadPool : SynchronizationContext
     }
 
     /// <summary>Takes the worker that ran last, so that the others reach their timeout.</summary>
-    private Worker? TakeIdle()
+    private Worker? TakeIdleWorker()
     {
         var worker = _idle.Last?.Value;
         if (worker is not null)
@@ -161,7 +161,11 @@ internal sealed class ServiceThreadPool : SynchronizationContext
         var isNeeded = true;
         while (isNeeded)
         {
-            isNeeded = TryRunNext(worker, empty) || WaitForSlot(worker);
+            var hasRunWork = TryRunNext(worker, empty);
+            if (!hasRunWork)
+            {
+                isNeeded = WaitForSlot(worker);
+            }
         }
     }
 
@@ -173,8 +177,12 @@ internal sealed class ServiceThreadPool : SynchronizationContext
         Work work;
         lock (_gate)
         {
-            _waking -= worker.IsWaking ? 1 : 0;
-            worker.IsWaking = false;
+            if (worker.IsWaking)
+            {
+                _waking--;
+                worker.IsWaking = false;
+            }
+
             _inSlots.Remove(worker);
             if (_inSlots.Count == Slots || !_queue.TryDequeue(out work))
             {

@@ -18,7 +18,7 @@ internal static class Spelling
     {
         var names = known.ToList();
         var text = Normalize(typed);
-        return FindMistyped(typed, names) ?? Best(text, names.Where(name => Overlaps(text, Normalize(name))));
+        return FindMistyped(typed, names) ?? FindClosestName(text, names.Where(name => Overlaps(text, Normalize(name))));
     }
 
     /// <summary>The name from which a text differs in at most a third of its letters, and at most three.</summary>
@@ -26,7 +26,7 @@ internal static class Spelling
     public static string? FindMistyped(string typed, IEnumerable<string> known)
     {
         var text = Normalize(typed);
-        return Best(text, known.Where(name => IsMistyped(text, Normalize(name))));
+        return FindClosestName(text, known.Where(name => IsMistyped(text, Normalize(name))));
     }
 
     /// <summary>How many letters must be added, removed, replaced, or swapped with a neighbour, to make one text of the other.</summary>
@@ -37,10 +37,18 @@ internal static class Spelling
         {
             for (var j = 0; j <= second.Length; j++)
             {
-                edits[i, j] = i == 0 || j == 0
-                    ? i + j
-                    : Math.Min(Math.Min(edits[i - 1, j], edits[i, j - 1]) + 1, edits[i - 1, j - 1] + (first[i - 1] == second[j - 1] ? 0 : 1));
-                if (i > 1 && j > 1 && first[i - 1] == second[j - 2] && first[i - 2] == second[j - 1])
+                if (i == 0 || j == 0)
+                {
+                    edits[i, j] = i + j;
+                    continue;
+                }
+
+                var byInsertionOrDeletion = Math.Min(edits[i - 1, j], edits[i, j - 1]) + 1;
+                var substitutionCost = first[i - 1] == second[j - 1] ? 0 : 1;
+                edits[i, j] = Math.Min(byInsertionOrDeletion, edits[i - 1, j - 1] + substitutionCost);
+
+                var isTransposition = i > 1 && j > 1 && first[i - 1] == second[j - 2] && first[i - 2] == second[j - 1];
+                if (isTransposition)
                 {
                     edits[i, j] = Math.Min(edits[i, j], edits[i - 2, j - 2] + 1);
                 }
@@ -50,7 +58,7 @@ internal static class Spelling
         return edits[first.Length, second.Length];
     }
 
-    private static string? Best(string text, IEnumerable<string> names) =>
+    private static string? FindClosestName(string text, IEnumerable<string> names) =>
         names.OrderBy(name => Distance(text, Normalize(name))).ThenBy(name => name, StringComparer.Ordinal).FirstOrDefault();
 
     private static bool IsMistyped(string text, string name)

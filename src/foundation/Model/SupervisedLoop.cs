@@ -3,7 +3,7 @@ namespace Milena.Model;
 /// <summary>Runs a background loop so that no exception ends it unnoticed: the loop restarts after a pause, or its owner is notified.</summary>
 /// <remarks>
 /// <code>
-/// _running = SupervisedLoop.GoesOn((error, pause) => Failed(_logger, error, pause)).Start(RunAsync, _stopping.Token);
+/// _running = SupervisedLoop.Restarts((error, pause) => Failed(_logger, error, pause)).Start(RunAsync, _stopping.Token);
 /// _running = SupervisedLoop.Ends(context.Fail).StartThread("milena.disk", Run, _stopping.Token);
 /// </code>
 /// The body is the whole loop, not one round of it. It runs at least once, and is done when it returns. After an exception it is called
@@ -64,18 +64,15 @@ internal sealed record SupervisedLoop
         var pause = TimeSpan.Zero;
         do
         {
-            var began = Time.GetTimestamp();
+            var startedAt = Time.GetTimestamp();
             try
             {
-                var run = Scheduler == TaskScheduler.Default
-                    ? body()
-                    : Task.Factory.StartNew(body, CancellationToken.None, AsTaskRun, Scheduler).Unwrap();
-                await run.ConfigureAwait(false);
+                await StartOnScheduler(body).ConfigureAwait(false);
                 return;
             }
             catch (Exception e)
             {
-                if (!RestartsAfter(e, began, ref pause, stopping))
+                if (!TryPrepareRestart(e, startedAt, ref pause, stopping))
                 {
                     return;
                 }
@@ -112,12 +109,22 @@ internal sealed record SupervisedLoop
         }
     }
 
+    private Task StartOnScheduler(Func<Task> body)
+    {
+        if (Scheduler == TaskScheduler.Default)
+        {
+            return body();
+        }
+
+        return Task.Factory.StartNew(body, CancellationToken.None, AsTaskRun, Scheduler).Unwrap();
+    }
+
     private void Run(Action body, CancellationToken stopping)
     {
         var pause = TimeSpan.Zero;
         do
         {
-            var began = Time.GetTimestamp();
+            var startedAt = Time.GetTimestamp();
             try
             {
                 body();
@@ -125,7 +132,7 @@ internal sealed record SupervisedLoop
             }
             catch (Exception e)
             {
-                if (!RestartsAfter(e, began, ref pause, stopping))
+                if (!TryPrepareRestart(e, startedAt, ref pause, stopping))
                 {
                     return;
                 }
@@ -137,7 +144,7 @@ internal sealed record SupervisedLoop
     }
 
     /// <param name="pause">The last pause, zero before the first failure. Becomes the next one.</param>
-    private bool RestartsAfter(Exception error, long began, ref TimeSpan pause, CancellationToken stopping)
+    private bool TryPrepareRestart(Exception error, long startedAt, ref TimeSpan pause, CancellationToken stopping)
     {
         if (stopping.IsCancellationRequested && error is OperationCanceledException or ObjectDisposedException)
         {
@@ -150,8 +157,7 @@ internal sealed record SupervisedLoop
             return false;
         }
 
-        var isFirst = pause == TimeSpan.Zero || Time.GetElapsedTime(began) > 2 * MaxBackoff;
-        pause = isFirst ? MinBackoff : 2 * pause < MaxBackoff ? 2 * pause : MaxBackoff;
+        pause = ComputeNextPause(pause, startedAt);
         try
         {
             Log!(error, pause);
@@ -162,5 +168,17 @@ internal sealed record SupervisedLoop
         }
 
         return true;
+    }
+
+    private TimeSpan ComputeNextPause(TimeSpan lastPause, long startedAt)
+    {
+        var resetsBackoff = lastPause == TimeSpan.Zero || Time.GetElapsedTime(startedAt) > 2 * MaxBackoff;
+        if (resetsBackoff)
+        {
+            return MinBackoff;
+        }
+
+        var doubled = 2 * lastPause;
+        return doubled < MaxBackoff ? doubled : MaxBackoff;
     }
 }

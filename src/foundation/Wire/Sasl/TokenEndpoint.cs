@@ -15,14 +15,19 @@ internal sealed class TokenEndpoint(Uri address, string id, string secret, strin
     /// <exception cref="FormatException">A setting is missing.</exception>
     public static TokenEndpoint From(Func<string, string?> setting, Dictionary<string, string> login)
     {
-        string Need(string name, string older) =>
-            setting(name) ?? login.GetValueOrDefault(older) ?? throw new FormatException($"OAUTHBEARER needs {name}.");
+        string GetRequiredSetting(string name, string jaasOption) =>
+            setting(name) ?? login.GetValueOrDefault(jaasOption) ?? throw new FormatException($"OAUTHBEARER needs {name}.");
+
+        var url = setting("sasl.oauthbearer.token.endpoint.url");
+        if (!Uri.TryCreate(url, UriKind.Absolute, out var address) || address.Scheme is not ("http" or "https"))
+        {
+            throw new FormatException("OAUTHBEARER needs sasl.oauthbearer.token.endpoint.url, an address that begins with https://.");
+        }
+
         return new TokenEndpoint(
-            Uri.TryCreate(setting("sasl.oauthbearer.token.endpoint.url"), UriKind.Absolute, out var address) && address.Scheme is "http" or "https"
-                ? address
-                : throw new FormatException("OAUTHBEARER needs sasl.oauthbearer.token.endpoint.url, an address that begins with https://."),
-            Need("sasl.oauthbearer.client.credentials.client.id", "clientId"),
-            Need("sasl.oauthbearer.client.credentials.client.secret", "clientSecret"),
+            address,
+            GetRequiredSetting("sasl.oauthbearer.client.credentials.client.id", "clientId"),
+            GetRequiredSetting("sasl.oauthbearer.client.credentials.client.secret", "clientSecret"),
             setting("sasl.oauthbearer.scope") ?? login.GetValueOrDefault("scope"));
     }
 
@@ -42,10 +47,18 @@ internal sealed class TokenEndpoint(Uri address, string id, string secret, strin
         {
             using var response = await Http.SendAsync(request, cancellation).ConfigureAwait(false);
             var body = await response.Content.ReadAsByteArrayAsync(cancellation).ConfigureAwait(false);
-            return !response.IsSuccessStatusCode ? throw new IOException($"{address} gives '{id}' no token: status {(int)response.StatusCode}.")
-                : JsonDocument.Parse(body).RootElement.TryGetProperty("access_token", out var token) && token.GetString() is { Length: > 0 } text
-                    ? text
-                : throw new IOException($"{address} responds without an access_token.");
+            if (!response.IsSuccessStatusCode)
+            {
+                throw new IOException($"{address} gives '{id}' no token: status {(int)response.StatusCode}.");
+            }
+
+            var json = JsonDocument.Parse(body).RootElement;
+            if (json.TryGetProperty("access_token", out var token) && token.GetString() is { Length: > 0 } text)
+            {
+                return text;
+            }
+
+            throw new IOException($"{address} responds without an access_token.");
         }
         catch (Exception e) when (e is HttpRequestException or JsonException or InvalidOperationException)
         {
