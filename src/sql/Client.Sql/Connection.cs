@@ -35,11 +35,17 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
 
     /// <returns>The address without user name and password.</returns>
     /// <exception cref="ArgumentException">The string is not an HTTP address.</exception>
-    public static Uri AddressOf(string server) =>
-        Uri.TryCreate(server.Contains("://", StringComparison.Ordinal) ? server : $"http://{server}", UriKind.Absolute, out var address)
-            && address.Scheme is "http" or "https"
-            ? new Uri($"{address.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped).TrimEnd('/')}/")
-            : throw new ArgumentException($"'{server}' is no address such as http://localhost:8088.", nameof(server));
+    public static Uri AddressOf(string server)
+    {
+        var url = server.Contains("://", StringComparison.Ordinal) ? server : $"http://{server}";
+        if (!Uri.TryCreate(url, UriKind.Absolute, out var address) || address.Scheme is not ("http" or "https"))
+        {
+            throw new ArgumentException($"'{server}' is no address such as http://localhost:8088.", nameof(server));
+        }
+
+        var withoutLogin = address.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped);
+        return new Uri($"{withoutLogin.TrimEnd('/')}/");
+    }
 
     /// <param name="server">May hold the name and password of a user.</param>
     /// <exception cref="ArgumentException">The string is not an HTTP address.</exception>
@@ -95,7 +101,7 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
 
             using (response)
             {
-                var error = await ErrorOfAsync(response, cancellation);
+                var error = await ReadErrorAsync(response, cancellation);
                 if (error.ErrorCode != OnlyHttp2 || http2)
                 {
                     throw error;
@@ -117,7 +123,7 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
         using var response = await http.GetAsync(path, cancellation);
         if (!response.IsSuccessStatusCode)
         {
-            throw await ErrorOfAsync(response, cancellation);
+            throw await ReadErrorAsync(response, cancellation);
         }
 
         return await JsonOfAsync(response, cancellation);
@@ -133,7 +139,7 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
         }
         catch (JsonException)
         {
-            throw NotSql(response);
+            throw CreateNotSqlServerError(response);
         }
     }
 
@@ -144,28 +150,31 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     }
 
     /// <param name="error">An object with ksqlDB's <c>error_code</c> and <c>message</c>.</param>
-    public static SqlClientException ErrorOf(JsonElement error, string? before = null) => new(
-        error.TryGetProperty("error_code", out var code) && code.TryGetInt32(out var number) ? number : 0,
-        before + (error.TryGetProperty("message", out var message) ? message.GetString() : error.GetRawText()),
-        error.TryGetProperty("statementText", out var statement) ? statement.GetString() : null);
+    public static SqlClientException ErrorOf(JsonElement error, string? before = null)
+    {
+        var errorCode = error.TryGetProperty("error_code", out var code) && code.TryGetInt32(out var number) ? number : 0;
+        var messageText = error.TryGetProperty("message", out var message) ? message.GetString() : error.GetRawText();
+        var statementText = error.TryGetProperty("statementText", out var statement) ? statement.GetString() : null;
+        return new SqlClientException(errorCode, before + messageText, statementText);
+    }
 
-    private static async Task<SqlClientException> ErrorOfAsync(HttpResponseMessage response, CancellationToken cancellation)
+    private static async Task<SqlClientException> ReadErrorAsync(HttpResponseMessage response, CancellationToken cancellation)
     {
         await response.Content.LoadIntoBufferAsync(MaxErrorBytes, cancellation);
         try
         {
             using var document = JsonDocument.Parse(await response.Content.ReadAsByteArrayAsync(cancellation));
-            return document.RootElement.ValueKind == JsonValueKind.Object && document.RootElement.TryGetProperty("message", out _)
-                ? ErrorOf(document.RootElement)
-                : NotSql(response);
+            var body = document.RootElement;
+            var isSqlError = body.ValueKind == JsonValueKind.Object && body.TryGetProperty("message", out _);
+            return isSqlError ? ErrorOf(body) : CreateNotSqlServerError(response);
         }
         catch (JsonException)
         {
-            return NotSql(response);
+            return CreateNotSqlServerError(response);
         }
     }
 
-    private static SqlClientException NotSql(HttpResponseMessage response) => new(
+    private static SqlClientException CreateNotSqlServerError(HttpResponseMessage response) => new(
         (int)response.StatusCode * 100,
         $"{response.RequestMessage?.RequestUri} responds with status {(int)response.StatusCode}, and not as a SQL server does.");
 }

@@ -23,13 +23,9 @@ internal sealed class LoginMechanisms(
 {
     private readonly ScramUsers[] _users = [.. ScramHashes.All.Select(hash => new ScramUsers(hash, new ClusterCredentials(metadata, hash)))];
     private readonly ServiceLogins _services = new(
-        (user, origin) => authorizer == AllowAllAuthorizer.Instance
-            ? isBroker?.Invoke(user.Name) == true
-            : authorizer.IsAllowed(user, origin.Host, Operation.ClusterAction, Resource.Cluster),
+        (user, origin) => HasClusterPermission(authorizer, isBroker, user, origin.Host, Operation.ClusterAction),
         // Acting for a user requires Alter, which already allows setting any user's password.
-        (user, origin) => authorizer == AllowAllAuthorizer.Instance
-            ? isBroker?.Invoke(user.Name) == true
-            : authorizer.IsAllowed(user, origin.Host, Operation.Alter, Resource.Cluster));
+        (user, origin) => HasClusterPermission(authorizer, isBroker, user, origin.Host, Operation.Alter));
 
     /// <summary>The setting by which Confluent's brokers have a directory judge the passwords of PLAIN.</summary>
     public const string Handler = "sasl.server.callback.handler.class";
@@ -68,10 +64,21 @@ internal sealed class LoginMechanisms(
     /// <exception cref="FormatException">A mechanism does not exist here, or lacks a setting.</exception>
     public IReadOnlyList<OfferedMechanism> Of(Listener listener, string? chosen, Func<string, string, string?> findFor)
     {
-        var names = SettingDefinition.SplitList(chosen ?? "");
-        return [.. (names is [] ? ScramHashes.All.Select(hash => hash.MechanismName()) : names).Select(name => new OfferedMechanism(
-            Create(listener, name, setting => findFor(setting, name)),
-            TimeSpan.FromMilliseconds(long.Parse(findFor("connections.max.reauth.ms", name)!, CultureInfo.InvariantCulture))))];
+        IEnumerable<string> names = SettingDefinition.SplitList(chosen ?? "");
+        if (!names.Any())
+        {
+            names = ScramHashes.All.Select(hash => hash.MechanismName());
+        }
+
+        var offered = new List<OfferedMechanism>();
+        foreach (var name in names)
+        {
+            var mechanism = CreateMechanism(listener, name, setting => findFor(setting, name));
+            var maxSessionMs = long.Parse(findFor("connections.max.reauth.ms", name)!, CultureInfo.InvariantCulture);
+            offered.Add(new OfferedMechanism(mechanism, TimeSpan.FromMilliseconds(maxSessionMs)));
+        }
+
+        return offered;
     }
 
     /// <summary>For clients that show their password with each request, as those of PLAIN do with each connection.</summary>
@@ -86,7 +93,7 @@ internal sealed class LoginMechanisms(
                     + "use LDAP, or take tokens (bearer).");
         }
 
-        return new CachedPasswords(PasswordsOf(find), user => metadata.Current.Access.Users.GetValueOrDefault(user), time);
+        return new CachedPasswords(CreatePasswords(find), user => metadata.Current.Access.Users.GetValueOrDefault(user), time);
     }
 
     /// <summary>The users of the cluster, if <see cref="PasswordsFor"/> takes these and no others; otherwise null.</summary>
@@ -94,11 +101,22 @@ internal sealed class LoginMechanisms(
     public ScramUsers? ExclusiveUsers(ScramHash hash, Func<string, string?> find) =>
         HasOtherUsers(find) ? null : _users.Single(users => users.Hash == hash);
 
-    private static bool HasOtherUsers(Func<string, string?> find) => UsersIn(find(Jaas)).Any() || IsLdap(find(Handler));
-
-    private IMechanism Create(Listener listener, string name, Func<string, string?> find) => name switch
+    private static bool HasClusterPermission(
+        IAuthorizer authorizer, Func<string, bool>? isBroker, Principal user, string host, Operation operation)
     {
-        Plain => new PlainMechanism(PasswordsOf(find, Brokers?.Listener == listener.Name ? Brokers : null), _services),
+        if (authorizer == AllowAllAuthorizer.Instance)
+        {
+            return isBroker?.Invoke(user.Name) == true;
+        }
+
+        return authorizer.IsAllowed(user, host, operation, Resource.Cluster);
+    }
+
+    private static bool HasOtherUsers(Func<string, string?> find) => ParseJaasUsers(find(Jaas)).Any() || IsLdap(find(Handler));
+
+    private IMechanism CreateMechanism(Listener listener, string name, Func<string, string?> find) => name switch
+    {
+        Plain => new PlainMechanism(CreatePasswords(find, Brokers?.Listener == listener.Name ? Brokers : null), _services),
         Bearer => new OAuthBearerMechanism(TokensOf(IPAddress.IsLoopback(listener.Bind.ToEndPoint().Address), find)),
         _ when _users.FirstOrDefault(user => user.Hash.MechanismName() == name) is { } known => new ScramMechanism(known, _services, Delegated),
         _ => throw new FormatException(
@@ -110,23 +128,54 @@ internal sealed class LoginMechanisms(
     /// The brokers' login, accepted besides the users of the cluster. These users can then use the same mechanism, and the cluster needs no user for
     /// brokers.
     /// </param>
-    private IPasswords PasswordsOf(Func<string, string?> find, BrokerLogin? brokers = null)
+    private IPasswords CreatePasswords(Func<string, string?> find, BrokerLogin? brokers = null)
     {
-        var configured = UsersIn(find(Jaas)).ToList();
-        var names = Settings.SetNames.Where(name => name.EndsWith(Jaas, StringComparison.Ordinal)).Select(Settings.FindSet).SelectMany(UsersIn)
-            .Concat(configured).Select(user => user.Key).ToHashSet();
-        IPasswords own = configured.Count > 0 ? new ConfiguredPasswords(configured)
-            : brokers is null ? new ScramPasswords(_users)
-            : new CombinedPasswords(new ConfiguredPasswords([KeyValuePair.Create(brokers.User, brokers.Password)]), new ScramPasswords(_users));
-        return !IsLdap(find(Handler)) ? own : new OwnOrDirectoryPasswords(
-            user => user == Brokers?.User || user == Principal.Anonymous.Name || names.Contains(user)
-                || metadata.Current.Access.Users.ContainsKey(user),
-            own,
-            Directory ?? throw new FormatException($"{Handler} asks for LDAP, and {LdapSettings.Url} is not set."));
+        var configured = ParseJaasUsers(find(Jaas)).ToList();
+        var configuredNames = Settings.SetNames
+            .Where(name => name.EndsWith(Jaas, StringComparison.Ordinal))
+            .Select(Settings.FindSet)
+            .SelectMany(ParseJaasUsers)
+            .Concat(configured)
+            .Select(user => user.Key)
+            .ToHashSet();
+        var localPasswords = CreateLocalPasswords(configured, brokers);
+        if (!IsLdap(find(Handler)))
+        {
+            return localPasswords;
+        }
+
+        if (Directory is null)
+        {
+            throw new FormatException($"{Handler} asks for LDAP, and {LdapSettings.Url} is not set.");
+        }
+
+        return new OwnOrDirectoryPasswords(IsLocalUser, localPasswords, Directory);
+
+        bool IsLocalUser(string user) =>
+            user == Brokers?.User
+            || user == Principal.Anonymous.Name
+            || configuredNames.Contains(user)
+            || metadata.Current.Access.Users.ContainsKey(user);
+    }
+
+    private IPasswords CreateLocalPasswords(List<KeyValuePair<string, string>> configured, BrokerLogin? brokers)
+    {
+        if (configured.Count > 0)
+        {
+            return new ConfiguredPasswords(configured);
+        }
+
+        if (brokers is null)
+        {
+            return new ScramPasswords(_users);
+        }
+
+        var brokerPassword = new ConfiguredPasswords([KeyValuePair.Create(brokers.User, brokers.Password)]);
+        return new CombinedPasswords(brokerPassword, new ScramPasswords(_users));
     }
 
     /// <returns>Names and passwords.</returns>
-    private static IEnumerable<KeyValuePair<string, string>> UsersIn(string? jaas) => SaslOptions.OptionsOf(jaas ?? "")
+    private static IEnumerable<KeyValuePair<string, string>> ParseJaasUsers(string? jaas) => SaslOptions.OptionsOf(jaas ?? "")
         .Where(option => option.Key.StartsWith(UserPrefix, StringComparison.Ordinal))
         .Select(option => KeyValuePair.Create(option.Key[UserPrefix.Length..], option.Value));
 
@@ -159,16 +208,18 @@ internal sealed class LoginMechanisms(
             return new UnsecuredTokens(rules, time);
         }
 
-        TimeSpan Ms(string name) => TimeSpan.FromMilliseconds(long.Parse(find(name)!, CultureInfo.InvariantCulture));
-        var source = Uri.TryCreate(address, UriKind.Absolute, out var parsed) && parsed.Scheme is "http" or "https" or "file"
-            ? parsed
-            : throw new FormatException(
+        if (!Uri.TryCreate(address, UriKind.Absolute, out var source) || source.Scheme is not ("http" or "https" or "file"))
+        {
+            throw new FormatException(
                 $"'{address}' is no value for sasl.oauthbearer.jwks.endpoint.url: it takes an address that begins with https:// or file://.");
+        }
+
+        TimeSpan ReadDuration(string name) => TimeSpan.FromMilliseconds(long.Parse(find(name)!, CultureInfo.InvariantCulture));
         var keys = new JsonWebKeys(
             cancellation => source.IsFile ? File.ReadAllTextAsync(source.LocalPath, cancellation) : Http.GetStringAsync(source, cancellation),
             failure => NodeLog.NoTokenKeys(log, address, failure.Message),
-            Ms("sasl.oauthbearer.jwks.endpoint.refresh.ms"),
-            Ms("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms"),
+            ReadDuration("sasl.oauthbearer.jwks.endpoint.refresh.ms"),
+            ReadDuration("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms"),
             time);
         return new SignedTokens(keys, rules, time);
     }

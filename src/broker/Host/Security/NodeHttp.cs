@@ -33,10 +33,7 @@ public sealed class NodeHttp
     {
         _authorizer = authorizer;
         _audit = audit;
-        string? Find(string name, string? mechanism = null) =>
-            (mechanism is null ? null : configuration.Kafka.FindSet(ListenerSettings.NameOf(Listener, name, mechanism)))
-            ?? configuration.Kafka.FindSet(ListenerSettings.NameOf(Listener, name))
-            ?? configuration.Kafka.FindSet(name) ?? SettingTable.Broker.Find(name)?.Default;
+        string? Find(string name, string? mechanism = null) => FindListenerSetting(configuration, name, mechanism);
         var clientCertificates = CertificatesOf(configuration);
         try
         {
@@ -49,13 +46,21 @@ public sealed class NodeHttp
 
             if (configuration.Http.Authentication.Count > 0 || clientCertificates != ClientCertificates.None)
             {
-                // Unsigned tokens are never accepted (isLocal: false): a service on 127.0.0.1 is often reached from elsewhere through a proxy.
-                var passwords = configuration.Http.Authentication.Contains("basic") ? mechanisms.PasswordsFor(name => Find(name, "PLAIN")) : null;
-                var tokens = configuration.Http.Authentication.Contains("bearer")
-                    ? mechanisms.TokensOf(isLocal: false, name => Find(name, "OAUTHBEARER"))
-                    : null;
+                IPasswords? passwords = null;
+                if (configuration.Http.Authentication.Contains("basic"))
+                {
+                    passwords = mechanisms.PasswordsFor(name => Find(name, "PLAIN"));
+                }
+
+                ITokens? tokens = null;
+                if (configuration.Http.Authentication.Contains("bearer"))
+                {
+                    // Unsigned tokens are never accepted: a service on 127.0.0.1 is often reached through a proxy.
+                    tokens = mechanisms.TokensOf(isLocal: false, name => Find(name, "OAUTHBEARER"));
+                }
+
                 var delay = TimeSpan.FromMilliseconds(long.Parse(Find("connection.failed.authentication.delay.ms")!, CultureInfo.InvariantCulture));
-                HttpLogins LoginsOf(string protocol, string auditName) => new(passwords, tokens, authorizer, delay, time, log)
+                HttpLogins CreateLogins(string protocol, string auditName) => new(passwords, tokens, authorizer, delay, time, log)
                 {
                     Certificates = clientCertificates == ClientCertificates.None ? null : _tls!.PrincipalOf,
                     Audit = audit,
@@ -63,10 +68,10 @@ public sealed class NodeHttp
                 };
 
                 TokenRules = LoginMechanisms.RulesOf(name => Find(name, "OAUTHBEARER"));
-                _logins = LoginsOf("HTTP", "http");
+                _logins = CreateLogins("HTTP", "http");
                 _loginsFor = (protocol, auditName) =>
                 {
-                    var logins = LoginsOf(protocol, auditName);
+                    var logins = CreateLogins(protocol, auditName);
                     var scram = passwords is null ? null : mechanisms.ExclusiveUsers(ScramHash.Sha256, name => Find(name, "PLAIN"));
                     return new ProtocolLogins(logins, authorizer, logins.RejectAsync, passwords is not null, tokens is not null, scram);
                 };
@@ -79,12 +84,17 @@ public sealed class NodeHttp
 
         var sessionMs = long.Parse(Find("connections.max.reauth.ms")!, CultureInfo.InvariantCulture);
         var hasDefaults = _logins is null && _tls is null && audit is null && configuration.Http.AllowedHosts.Count == 0;
-        Security = hasDefaults ? null : new HttpSecurity
+        if (hasDefaults)
+        {
+            return;
+        }
+
+        Security = new HttpSecurity
         {
             AllowedHosts = configuration.Http.AllowedHosts,
             Logins = _logins,
             MaxSession = TimeSpan.FromMilliseconds(Math.Clamp(sessionMs, 0, int.MaxValue)),
-            Tls = _tls is null ? null : OptionsFor,
+            Tls = _tls is null ? null : CreateServerTlsOptions,
             Audit = audit,
         };
     }
@@ -93,15 +103,26 @@ public sealed class NodeHttp
     /// Whether clients present a certificate. As with Kafka's listeners, clients that log in otherwise do so only if the setting is made for the HTTP
     /// listener itself.
     /// </summary>
-    internal static ClientCertificates CertificatesOf(NodeConfiguration configuration) =>
-        !configuration.Http.HasTls ? ClientCertificates.None
-        : (configuration.Kafka.FindSet(ListenerSettings.NameOf(Listener, "ssl.client.auth"))
-            ?? (configuration.Http.Authentication.Count > 0 ? null : configuration.Kafka.FindSet("ssl.client.auth"))) switch
+    internal static ClientCertificates CertificatesOf(NodeConfiguration configuration)
+    {
+        if (!configuration.Http.HasTls)
+        {
+            return ClientCertificates.None;
+        }
+
+        var clientAuth = configuration.Kafka.FindSet(ListenerSettings.NameOf(Listener, "ssl.client.auth"));
+        if (clientAuth is null && configuration.Http.Authentication.Count == 0)
+        {
+            clientAuth = configuration.Kafka.FindSet("ssl.client.auth");
+        }
+
+        return clientAuth switch
         {
             "required" => ClientCertificates.Required,
             "requested" => ClientCertificates.Requested,
             _ => ClientCertificates.None,
         };
+    }
 
     /// <summary>For every service; null where they let in every client, without TLS.</summary>
     public HttpSecurity? Security { get; }
@@ -134,7 +155,21 @@ public sealed class NodeHttp
     /// </summary>
     public HttpMessageHandler PeerHandler() => _tls is null ? new SocketsHttpHandler { AllowAutoRedirect = false } : new RenewedHandler(_tls);
 
-    private SslServerAuthenticationOptions OptionsFor(string host) => _tls!.OptionsFor(
+    /// <summary>The most specific value wins: the mechanism's, the listener's, the broker's, the default.</summary>
+    private static string? FindListenerSetting(NodeConfiguration configuration, string name, string? mechanism)
+    {
+        var settings = configuration.Kafka;
+        if (mechanism is not null && settings.FindSet(ListenerSettings.NameOf(Listener, name, mechanism)) is { } value)
+        {
+            return value;
+        }
+
+        return settings.FindSet(ListenerSettings.NameOf(Listener, name))
+            ?? settings.FindSet(name)
+            ?? SettingTable.Broker.Find(name)?.Default;
+    }
+
+    private SslServerAuthenticationOptions CreateServerTlsOptions(string host) => _tls!.OptionsFor(
         (_, error) =>
         {
             if (error is not null)
@@ -195,7 +230,8 @@ public sealed class NodeHttp
 
         public OwnHandler(HttpLogins? logins, Requester user, ServerTls? tls)
         {
-            (_logins, _authorization) = (logins, logins?.Issue(user));
+            _logins = logins;
+            _authorization = logins?.Issue(user);
             // Close the connection instead of draining rows that are no longer wanted, as the SQL client does.
             var inner = new SocketsHttpHandler
             {

@@ -16,10 +16,11 @@ internal sealed class ProxyException(HttpResponseMessage response, string text)
 internal sealed partial class ClickHouseServer : IDisposable
 {
     private const int MaxReasonLength = 500;
+    private const int AuthenticationFailedCode = 516;
 
     private readonly HttpClient _http;
     private readonly string _settings;
-    private Dictionary<string, string>? _known;
+    private Dictionary<string, string>? _serverSettings;
 
     public ClickHouseServer(ConfigValues config)
     {
@@ -54,8 +55,8 @@ internal sealed partial class ClickHouseServer : IDisposable
     /// <returns>The value that a setting has for this connector; null if the server does not know it.</returns>
     public async ValueTask<string?> FindSettingAsync(string name, CancellationToken cancellation)
     {
-        _known ??= (await QueryAsync("SELECT name, value FROM system.settings", cancellation)).ToDictionary(row => row[0], row => row[^1]);
-        return _known.GetValueOrDefault(name);
+        _serverSettings ??= (await QueryAsync("SELECT name, value FROM system.settings", cancellation)).ToDictionary(row => row[0], row => row[^1]);
+        return _serverSettings.GetValueOrDefault(name);
     }
 
     /// <summary>Runs a query and returns its rows as strings.</summary>
@@ -83,20 +84,23 @@ internal sealed partial class ClickHouseServer : IDisposable
         }
 
         var text = System.Text.Encoding.UTF8.GetString(result).Trim();
-        var error = Error().Match(text);
+        var error = ErrorCodePattern().Match(text);
         if (error.Success)
         {
             throw new ClickHouseException(int.Parse(error.Groups[1].Value, CultureInfo.InvariantCulture), text);
         }
 
         text = text[..Math.Min(text.Length, MaxReasonLength)];
-        throw response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden
-            ? new ClickHouseException(516, $"HTTP {(int)response.StatusCode} {text}")
-            : new ProxyException(response, text);
+        if (response.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden)
+        {
+            throw new ClickHouseException(AuthenticationFailedCode, $"HTTP {(int)response.StatusCode} {text}");
+        }
+
+        throw new ProxyException(response, text);
     }
 
     public void Dispose() => _http.Dispose();
 
     [GeneratedRegex(@"^Code: (\d{1,5})[.,]")]
-    private static partial Regex Error();
+    private static partial Regex ErrorCodePattern();
 }

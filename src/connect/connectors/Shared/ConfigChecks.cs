@@ -3,15 +3,15 @@ using Milena.Connect.Api;
 
 namespace Milena.Connectors;
 
-/// <summary>Checks of settings. Each connector that uses them compiles this file, so that they are not part of the public API.</summary>
+/// <summary>Checks of the built-in connectors' settings.</summary>
 internal static class ConfigChecks
 {
     /// <summary>A lower limit for an integer setting, for <see cref="ConfigKey.FindProblem"/>.</summary>
-    public static Func<object, string?> AtLeast(long min) => value => NumberOf(value) < min ? $"Write a number of at least {min}" : null;
+    public static Func<object, string?> AtLeast(long min) => value => ToInt64(value) < min ? $"Write a number of at least {min}" : null;
 
     /// <summary>An inclusive range for an integer setting, for <see cref="ConfigKey.FindProblem"/>.</summary>
     public static Func<object, string?> Between(long min, long max) =>
-        value => NumberOf(value) < min || NumberOf(value) > max ? $"Value must be between {min} and {max}" : null;
+        value => ToInt64(value) < min || ToInt64(value) > max ? $"Value must be between {min} and {max}" : null;
 
     /// <summary>Runs code that reads settings, and returns its <see cref="ConfigException"/> as a problem of one setting.</summary>
     public static List<ConfigProblem> ProblemsOf(string setting, Action read) => ErrorOf(read) is { } error ? [new(setting, error)] : [];
@@ -30,5 +30,5 @@ internal static class ConfigChecks
         }
     }
 
-    private static long NumberOf(object value) => Convert.ToInt64(value, CultureInfo.InvariantCulture);
+    private static long ToInt64(object value) => Convert.ToInt64(value, CultureInfo.InvariantCulture);
 }

@@ -44,25 +44,29 @@ internal sealed class RegistryConnection : IDisposable
     /// <param name="path">The URL-encoded path and query.</param>
     /// <param name="body">Null for a GET.</param>
     /// <exception cref="RegistryException">The registry refuses the request, or no server serves it.</exception>
-    public Task<SchemaResponse> SendAsync(string path, SchemaRequest? body, CancellationToken cancellation) => SendAsync(
-        path, body is null ? null : JsonSerializer.SerializeToUtf8Bytes(body, RegistryBodies.Default.SchemaRequest),
-        RegistryBodies.Default.SchemaResponse, cancellation);
+    public Task<SchemaResponse> SendAsync(string path, SchemaRequest? body, CancellationToken cancellation)
+    {
+        var json = body is null ? null : JsonSerializer.SerializeToUtf8Bytes(body, RegistryBodies.Default.SchemaRequest);
+        return SendAsync(path, json, RegistryBodies.Default.SchemaResponse, cancellation);
+    }
 
     /// <summary>The same for the key registry.</summary>
-    public Task<KeyBody> SendAsync(string path, KeyBody? key, CancellationToken cancellation) => SendAsync(
-        path, key is null ? null : JsonSerializer.SerializeToUtf8Bytes(key, RegistryBodies.Default.KeyBody),
-        RegistryBodies.Default.KeyBody, cancellation);
+    public Task<KeyBody> SendAsync(string path, KeyBody? key, CancellationToken cancellation)
+    {
+        var json = key is null ? null : JsonSerializer.SerializeToUtf8Bytes(key, RegistryBodies.Default.KeyBody);
+        return SendAsync(path, json, RegistryBodies.Default.KeyBody, cancellation);
+    }
 
     private async Task<T> SendAsync<T>(string path, byte[]? body, JsonTypeInfo<T> type, CancellationToken cancellation)
         where T : class
     {
         var first = _current;
-        var left = Enumerable.Range(0, _servers.Length).Select(i => (first + i) % _servers.Length).ToList();
+        var candidates = Enumerable.Range(0, _servers.Length).Select(i => (first + i) % _servers.Length).ToList();
         var failures = new Dictionary<int, RegistryException>();
         var backoff = _options.RetryBackoff;
         for (var round = 0; ; round++)
         {
-            foreach (var index in left.ToList())
+            foreach (var index in candidates.ToList())
             {
                 var (result, failure, isSlow) = await TrySendAsync(_servers[index], path, body, type, cancellation).ConfigureAwait(false);
                 if (result is not null)
@@ -74,11 +78,11 @@ internal sealed class RegistryConnection : IDisposable
                 failures[index] = failure!;
                 if (isSlow)
                 {
-                    left.Remove(index);
+                    candidates.Remove(index);
                 }
             }
 
-            if (left.Count == 0 || round >= _options.Retries)
+            if (candidates.Count == 0 || round >= _options.Retries)
             {
                 var all = failures.Values.ToList();
                 // Streams knows no registry. A retriable error among the causes tells it to try again.
@@ -99,36 +103,41 @@ internal sealed class RegistryConnection : IDisposable
         Server server, string path, byte[]? body, JsonTypeInfo<T> type, CancellationToken cancellation)
         where T : class
     {
-        var call = $"{(body is null ? "GET" : "POST")} {server.Url}{path}";
+        var method = body is null ? HttpMethod.Get : HttpMethod.Post;
+        var call = $"{method} {server.Url}{path}";
         using var timeout = new CancellationTokenSource(_options.RequestTimeout, _options.Time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellation, timeout.Token);
         try
         {
-            using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, new Uri(server.Url + path));
+            using var request = new HttpRequestMessage(method, new Uri(server.Url + path));
             request.Headers.Accept.Add(new MediaTypeWithQualityHeaderValue(MediaType.MediaType!));
             // With this header, registries respond to a registration with the schema's rules and GUID, not only with its id.
             request.Headers.Add("Confluent-Accept-Unknown-Properties", "true");
             // A subject of the same name in another context has ids that mean other schemas to this client's readers.
             request.Headers.Add("Milena-Own-Context", "true");
-            request.Headers.Authorization = await AuthorizationAsync(server, either.Token).ConfigureAwait(false);
+            request.Headers.Authorization = await CreateAuthorizationAsync(server, either.Token).ConfigureAwait(false);
             request.Content = body is null ? null : new ByteArrayContent(body) { Headers = { ContentType = MediaType } };
             using var response = await _http.SendAsync(request, either.Token).ConfigureAwait(false);
             var bytes = await response.Content.ReadAsByteArrayAsync(either.Token).ConfigureAwait(false);
             if (response.IsSuccessStatusCode)
             {
-                return TryRead(bytes, type) is { } result
-                    ? (result, null, false)
-                    : (null, new RegistryException(0, $"{call} got a response that no schema registry gives: {Show(bytes)}"), false);
+                if (TryDeserialize(bytes, type) is { } result)
+                {
+                    return (result, null, false);
+                }
+
+                return (null, new RegistryException(0, $"{call} got a response that no schema registry gives: {FormatBodyExcerpt(bytes)}"), false);
             }
 
-            var error = TryRead(bytes, RegistryBodies.Default.RegistryErrorResponse) is { ErrorCode: { } code, Message: var message }
-                ? new RegistryException(code, $"{message} (error {code}, {call})")
-                : new RegistryException(
-                    0, $"{call} got the status {(int)response.StatusCode} and no error of a schema registry: {Show(bytes)}");
-            return response.StatusCode is HttpStatusCode.RequestTimeout or HttpStatusCode.TooManyRequests
-                || response.StatusCode >= HttpStatusCode.InternalServerError
-                ? (null, error, false)
-                : throw error;
+            var error = ParseError(call, response.StatusCode, bytes);
+            var isRetriable = response.StatusCode
+                is HttpStatusCode.RequestTimeout or HttpStatusCode.TooManyRequests or >= HttpStatusCode.InternalServerError;
+            if (!isRetriable)
+            {
+                throw error;
+            }
+
+            return (null, error, false);
         }
         catch (HttpRequestException e)
         {
@@ -144,13 +153,38 @@ internal sealed class RegistryConnection : IDisposable
         }
     }
 
-    private async ValueTask<AuthenticationHeaderValue?> AuthorizationAsync(Server server, CancellationToken cancellation) =>
-        _options.BearerTokens is { } tokens ? new("Bearer", await tokens(cancellation).ConfigureAwait(false))
-        : _options.BearerToken is { } token ? new("Bearer", token)
-        : server.BasicAuth is { } basic ? new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(basic)))
-        : null;
+    private static RegistryException ParseError(string call, HttpStatusCode status, byte[] body)
+    {
+        var error = TryDeserialize(body, RegistryBodies.Default.RegistryErrorResponse);
+        if (error is { ErrorCode: { } code })
+        {
+            return new RegistryException(code, $"{error.Message} (error {code}, {call})");
+        }
 
-    private static T? TryRead<T>(byte[] json, JsonTypeInfo<T> type)
+        return new RegistryException(0, $"{call} got the status {(int)status} and no error of a schema registry: {FormatBodyExcerpt(body)}");
+    }
+
+    private async ValueTask<AuthenticationHeaderValue?> CreateAuthorizationAsync(Server server, CancellationToken cancellation)
+    {
+        if (_options.BearerTokens is { } fetchToken)
+        {
+            return new("Bearer", await fetchToken(cancellation).ConfigureAwait(false));
+        }
+
+        if (_options.BearerToken is { } token)
+        {
+            return new("Bearer", token);
+        }
+
+        if (server.BasicAuth is { } basic)
+        {
+            return new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(basic)));
+        }
+
+        return null;
+    }
+
+    private static T? TryDeserialize<T>(byte[] json, JsonTypeInfo<T> type)
         where T : class
     {
         try
@@ -163,7 +197,7 @@ internal sealed class RegistryConnection : IDisposable
         }
     }
 
-    private static string Show(byte[] bytes) =>
+    private static string FormatBodyExcerpt(byte[] bytes) =>
         bytes.Length == 0 ? "an empty body." : Encoding.UTF8.GetString(bytes, 0, Math.Min(bytes.Length, MaxShown)).ReplaceLineEndings(" ");
 
     /// <param name="Url">The URL without a trailing slash and without credentials.</param>

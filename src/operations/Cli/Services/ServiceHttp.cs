@@ -35,15 +35,18 @@ internal static class ServiceHttp
     {
         var stores = hasTls ? settings.ServiceTls : null;
         // A token would replace the user that a client's certificate names.
-        return stores?.Current.Identity is null || settings.AsksForLogin
-            ? new LoginHandler(LoginStore.OfUser, new Handler(stores))
-            : new Handler(stores);
+        if (stores?.Current.Identity is not null && !settings.AsksForLogin)
+        {
+            return new Handler(stores);
+        }
+
+        return new LoginHandler(LoginStore.OfUser, new Handler(stores));
     }
 
     /// <summary>Rewrites connection errors into messages that say what to do.</summary>
     private sealed class Handler : DelegatingHandler
     {
-        private volatile string? _error;
+        private volatile string? _certificateError;
 
         public Handler(CertificateStores? stores)
         {
@@ -61,7 +64,7 @@ internal static class ServiceHttp
                     // Without configured trusted certificates, use the system's, as a browser does.
                     CertificateChainPolicy = certificates.Trusted is null ? null : PeerCertificate.PolicyFor(certificates.Trusted),
                     RemoteCertificateValidationCallback = (connection, certificate, chain, errors) =>
-                        (_error = RejectionReason(
+                        (_certificateError = ExplainRejection(
                             certificate as X509Certificate2,
                             chain,
                             errors,
@@ -79,9 +82,10 @@ internal static class ServiceHttp
             {
                 return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);
             }
-            catch (HttpRequestException e) when (e.HttpRequestError == HttpRequestError.SecureConnectionError || IsOfTls(e, request.RequestUri!))
+            catch (HttpRequestException e)
+                when (e.HttpRequestError == HttpRequestError.SecureConnectionError || IsClientCertificateRejection(e, request.RequestUri!))
             {
-                var why = _error
+                var why = _certificateError
                     ?? $"TLS cannot be set up ({e.GetBaseException().Message.TrimEnd('.')}). If the server has no TLS there, "
                         + "its address begins with http://. "
                     + "If it asks for a client's certificate, name the file with it in ssl.keystore.location=FILE, in the settings of --config.";
@@ -96,30 +100,40 @@ internal static class ServiceHttp
         }
 
         /// <summary>Detects a refused client certificate under TLS 1.3, which shows only as an I/O error after the request has begun.</summary>
-        private static bool IsOfTls(HttpRequestException error, Uri address) =>
+        private static bool IsClientCertificateRejection(HttpRequestException error, Uri address) =>
             address.Scheme == Uri.UriSchemeHttps
                 && error is { HttpRequestError: HttpRequestError.Unknown, InnerException: IOException }
                 && error.GetBaseException() is not SocketException;
 
         /// <returns>Null for a certificate that is accepted.</returns>
-        private static string? RejectionReason(
+        private static string? ExplainRejection(
             X509Certificate2? certificate, X509Chain? chain, SslPolicyErrors errors, X509Certificate2Collection? trusted, string? host)
         {
             if (PeerCertificate.WhyRefused(certificate, chain, errors, trusted, host: null) is { } reason)
             {
-                return certificate is null || chain is null ? $"{reason}."
-                    : chain.ChainStatus.Any(status => status.Status.HasFlag(X509ChainStatusFlags.NotTimeValid))
-                        ? $"{reason}. The server needs a new one; 'milena secure renew' issues those of a closed cluster."
-                    : $"{reason}. If that is right, name the file with the issuer's certificate in ssl.truststore.location=FILE, "
-                        + "in the settings of --config.";
+                if (certificate is null || chain is null)
+                {
+                    return $"{reason}.";
+                }
+
+                if (chain.ChainStatus.Any(status => status.Status.HasFlag(X509ChainStatusFlags.NotTimeValid)))
+                {
+                    return $"{reason}. The server needs a new one; 'milena secure renew' issues those of a closed cluster.";
+                }
+
+                return $"{reason}. If that is right, name the file with the issuer's certificate in ssl.truststore.location=FILE, "
+                    + "in the settings of --config.";
             }
 
-            return PeerCertificate.WhyRefused(certificate, chain, errors, trusted, host) is { } mismatch
-                ? $"{mismatch}. Use a name that it is for: {string.Join(", ", NamesIn(certificate!))}."
-                : null;
+            if (PeerCertificate.WhyRefused(certificate, chain, errors, trusted, host) is { } mismatch)
+            {
+                return $"{mismatch}. Use a name that it is for: {string.Join(", ", ListAlternativeNames(certificate!))}.";
+            }
+
+            return null;
         }
 
-        private static IEnumerable<string> NamesIn(X509Certificate2 certificate) =>
+        private static IEnumerable<string> ListAlternativeNames(X509Certificate2 certificate) =>
             certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
                 .SelectMany(names => names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(address => address.ToString())));
     }

@@ -34,7 +34,7 @@ public static class SourceService
     /// <summary>Reads the certificates with the first request, so that a file that is missing on this node fails requests alone.</summary>
     private sealed class Handler(MirrorSettings settings) : HttpMessageHandler
     {
-        private readonly Lazy<HttpMessageInvoker> _inner = new(() => Create(settings), LazyThreadSafetyMode.PublicationOnly);
+        private readonly Lazy<HttpMessageInvoker> _inner = new(() => CreateInvoker(settings), LazyThreadSafetyMode.PublicationOnly);
 
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken) =>
             _inner.Value.SendAsync(request, cancellationToken);
@@ -49,7 +49,7 @@ public static class SourceService
             base.Dispose(disposing);
         }
 
-        private static HttpMessageInvoker Create(MirrorSettings settings)
+        private static HttpMessageInvoker CreateInvoker(MirrorSettings settings)
         {
             try
             {

@@ -23,32 +23,35 @@ internal sealed class DemoWorld : IAsyncDisposable
 
     private const int Partitions = 4;
 
-    private static readonly TimeSpan BetweenChecks = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(1);
 
     /// <summary>The billing time per order. It is longer than the shop needs to produce one, so the lag grows.</summary>
     private static readonly TimeSpan PerOrder = TimeSpan.FromMilliseconds(120);
 
-    private readonly DemoLocations _places;
+    private readonly DemoLocations _locations;
     private readonly MilenaClient _client;
     private readonly CancellationTokenSource _ending = new();
     private Task _billing = Task.CompletedTask;
 
-    private DemoWorld(DemoLocations places) =>
-        (_places, _client) = (places, MilenaClient.Connect(places.Kafka, new ClientOptions { ClientId = "demo" }));
+    private DemoWorld(DemoLocations locations)
+    {
+        _locations = locations;
+        _client = MilenaClient.Connect(locations.Kafka, new ClientOptions { ClientId = "demo" });
+    }
 
-    public string Address => _places.Kafka;
+    public string Address => _locations.Kafka;
 
-    public string SinkFile => Path.Combine(_places.Folder, "red-widgets.txt");
+    public string SinkFile => Path.Combine(_locations.Folder, "red-widgets.txt");
 
     /// <summary>Returns when everything flows.</summary>
     /// <exception cref="DemoException">A service refuses what it is asked for.</exception>
-    public static async Task<DemoWorld> OpenAsync(DemoLocations places, CancellationToken cancellation)
+    public static async Task<DemoWorld> OpenAsync(DemoLocations locations, CancellationToken cancellation)
     {
-        var world = new DemoWorld(places);
+        var world = new DemoWorld(locations);
         try
         {
-            await world.FillAsync(cancellation);
+            await world.CreateSampleDataAsync(cancellation);
             world._billing = world.BillAsync(world._ending.Token);
             return world;
         }
@@ -67,7 +70,7 @@ internal sealed class DemoWorld : IAsyncDisposable
         _ending.Dispose();
     }
 
-    private async Task FillAsync(CancellationToken cancellation)
+    private async Task CreateSampleDataAsync(CancellationToken cancellation)
     {
         using var http = new HttpClient { Timeout = Timeout };
         foreach (var topic in DemoData.Sources.Values.Select(config => config["kafka.topic"]))
@@ -77,7 +80,7 @@ internal sealed class DemoWorld : IAsyncDisposable
 
         foreach (var (name, config) in DemoData.Sources)
         {
-            using var response = await http.PutAsJsonAsync(new Uri(_places.Connect, $"connectors/{name}/config"), config, cancellation);
+            using var response = await http.PutAsJsonAsync(new Uri(_locations.Connect, $"connectors/{name}/config"), config, cancellation);
             if (!response.IsSuccessStatusCode)
             {
                 throw new DemoException($"{name}: {await response.Content.ReadAsStringAsync(cancellation)}");
@@ -89,7 +92,7 @@ internal sealed class DemoWorld : IAsyncDisposable
             await WaitForSchemaAsync(http, subject, cancellation);
         }
 
-        using var sql = new SqlClient(_places.Sql.ToString()).With("auto.offset.reset", "earliest");
+        using var sql = new SqlClient(_locations.Sql.ToString()).With("auto.offset.reset", "earliest");
         foreach (var statement in DemoData.Statements)
         {
             await sql.ExecuteAsync(statement, cancellation);
@@ -119,8 +122,9 @@ internal sealed class DemoWorld : IAsyncDisposable
     /// <summary>Connectors register schemas with their first records.</summary>
     private async Task WaitForSchemaAsync(HttpClient http, string subject, CancellationToken cancellation)
     {
-        var address = new Uri(_places.Registry, $"subjects/{subject}/versions/latest");
-        for (var waited = Stopwatch.StartNew(); waited.Elapsed < Timeout; await Task.Delay(BetweenChecks, cancellation))
+        var address = new Uri(_locations.Registry, $"subjects/{subject}/versions/latest");
+        var waited = Stopwatch.StartNew();
+        while (waited.Elapsed < Timeout)
         {
             using var response = await http.GetAsync(address, cancellation);
             if (response.StatusCode != HttpStatusCode.NotFound)
@@ -128,9 +132,11 @@ internal sealed class DemoWorld : IAsyncDisposable
                 response.EnsureSuccessStatusCode();
                 return;
             }
+
+            await Task.Delay(PollInterval, cancellation);
         }
 
-        throw new DemoException($"No connector has registered {subject}. See {new Uri(_places.Connect, "connectors?expand=status")}");
+        throw new DemoException($"No connector has registered {subject}. See {new Uri(_locations.Connect, "connectors?expand=status")}");
     }
 
     /// <summary>A service that is slower than its shop, so that its lag grows.</summary>

@@ -20,10 +20,12 @@ internal sealed class AlertWebhook(Uri address, string clusterId, int nodeId, Ti
         var danger = alert.Finding.DangerName;
         var problem = alert.Finding.Problem;
         var remedy = alert.Finding.Remedy;
+        var isFiring = alert.Until is null;
+        var summary = isFiring ? $"{alert.Finding}" : $"passed: {problem}";
         using var content = JsonContent.Create(new
         {
-            text = Escape(SafeText.Line(alert.Until is null ? $"{alert.Finding}" : $"passed: {problem}")),
-            status = alert.Until is null ? "firing" : "resolved",
+            text = EscapeChatMarkup(SafeText.Line(summary)),
+            status = isFiring ? "firing" : "resolved",
             id = alert.Id,
             danger,
             problem,
@@ -46,5 +48,5 @@ internal sealed class AlertWebhook(Uri address, string clusterId, int nodeId, Ti
     /// <summary>
     /// Escapes angle brackets, which chats read as links or as mentions of all users. Names of groups and connectors may contain them.
     /// </summary>
-    private static string Escape(string text) => text.Replace("&", "&amp;").Replace("<", "&lt;").Replace(">", "&gt;");
+    private static string EscapeChatMarkup(string text) => text.Replace("&", "&amp;").Replace("<", "&lt;").Replace(">", "&gt;");
 }

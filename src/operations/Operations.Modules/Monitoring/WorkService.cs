@@ -36,7 +36,8 @@ internal sealed class WorkService : INodeService
     private WorkReader CreateReader()
     {
         var handler = new Lazy<HttpMessageHandler>(CreateHandler);
-        return new WorkReader(() => AddressOf(ConnectModule.Port), () => AddressOf(SqlModule.Port), () => handler.Value);
+        return new WorkReader(
+            () => FindActiveServiceAddress(ConnectModule.Port), () => FindActiveServiceAddress(SqlModule.Port), () => handler.Value);
     }
 
     private HttpMessageHandler CreateHandler()
@@ -47,6 +48,6 @@ internal sealed class WorkService : INodeService
     }
 
     /// <summary>A service without its topic has nothing to report. Asking it would only load its code.</summary>
-    private Uri? AddressOf(ServicePort port) =>
+    private Uri? FindActiveServiceAddress(ServicePort port) =>
         _node.EndpointOf(port.Key) is { WorkTopic: { } topic } service && _node.Cluster.MayHaveTopic(topic) ? service.Address : null;
 }

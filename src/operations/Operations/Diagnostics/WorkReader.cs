@@ -19,9 +19,9 @@ public sealed class WorkReader(Func<Uri?> connect, Func<Uri?> sql, Func<HttpMess
     public bool HasSql => sql() is not null;
 
     public Task<Listing<ConnectorStatus>> ConnectorsAsync(CancellationToken cancellation) =>
-        RequestAsync(connect(), (http, within) => new ConnectorAdministration(http, http.BaseAddress!).ListAsync(within), cancellation);
+        FetchListingAsync(connect(), (http, within) => new ConnectorAdministration(http, http.BaseAddress!).ListAsync(within), cancellation);
 
-    public Task<Listing<CatalogQuery>> QueriesAsync(CancellationToken cancellation) => RequestAsync(
+    public Task<Listing<CatalogQuery>> QueriesAsync(CancellationToken cancellation) => FetchListingAsync(
         sql(),
         async (http, within) =>
         {
@@ -30,8 +30,8 @@ public sealed class WorkReader(Func<Uri?> connect, Func<Uri?> sql, Func<HttpMess
         },
         cancellation);
 
-    private async Task<Listing<T>> RequestAsync<T>(
-        Uri? service, Func<HttpClient, CancellationToken, Task<IReadOnlyList<T>>> ask, CancellationToken cancellation)
+    private async Task<Listing<T>> FetchListingAsync<T>(
+        Uri? service, Func<HttpClient, CancellationToken, Task<IReadOnlyList<T>>> fetch, CancellationToken cancellation)
     {
         if (service is null)
         {
@@ -43,11 +43,15 @@ public sealed class WorkReader(Func<Uri?> connect, Func<Uri?> sql, Func<HttpMess
         within.CancelAfter(Timeout);
         try
         {
-            return new(await ask(http, within.Token).ConfigureAwait(false));
+            return new(await fetch(http, within.Token).ConfigureAwait(false));
         }
-        catch (Exception e) when (e is ServiceException or HttpRequestException or OperationCanceledException or SqlClientException or JsonException)
+        catch (OperationCanceledException)
         {
-            return new([], e is OperationCanceledException ? $"it has not responded within {Timeout.TotalSeconds} s." : e.Message);
+            return new([], $"it has not responded within {Timeout.TotalSeconds} s.");
+        }
+        catch (Exception e) when (e is ServiceException or HttpRequestException or SqlClientException or JsonException)
+        {
+            return new([], e.Message);
         }
     }
 }

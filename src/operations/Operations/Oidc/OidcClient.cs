@@ -22,8 +22,12 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
         Uri.TryCreate(url, UriKind.Absolute, out var parsed) && parsed is { Scheme: "https" } or { Scheme: "http", IsLoopback: true };
 
     /// <summary>Google rejects <c>offline_access</c>, while Entra ID and Okta give no refresh token without it.</summary>
-    public static string DefaultScopes(OidcResponse discovery) => string.Join(
-        ' ', ((string[])["profile", "email", "offline_access"]).Where(scope => discovery.Lists("scopes_supported", scope)).Prepend("openid"));
+    public static string DefaultScopes(OidcResponse discovery)
+    {
+        string[] wanted = ["profile", "email", "offline_access"];
+        var supported = wanted.Where(scope => discovery.Lists("scopes_supported", scope));
+        return string.Join(' ', supported.Prepend("openid"));
+    }
 
     /// <summary>Reads the discovery document again.</summary>
     public async Task<OidcResponse> DiscoverAsync(CancellationToken cancellation)
@@ -45,7 +49,7 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
 
     /// <returns>The signing keys, as a JSON Web Key Set.</returns>
     public async Task<string> ReadKeysAsync(CancellationToken cancellation) =>
-        (await SendAsync(await EndpointAsync("jwks_uri", cancellation), form: null, cancellation)).ToString();
+        (await SendAsync(await GetRequiredEndpointAsync("jwks_uri", cancellation), form: null, cancellation)).ToString();
 
     /// <remarks>It cannot be cancelled: the provider may replace the refresh token, and only the response has the new one.</remarks>
     public Task<OidcResponse> RefreshAsync(string refreshToken) =>
@@ -70,7 +74,7 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
             authenticated["client_secret"] = secret;
         }
 
-        return await SendAsync(await EndpointAsync(endpoint, cancellation), authenticated, cancellation);
+        return await SendAsync(await GetRequiredEndpointAsync(endpoint, cancellation), authenticated, cancellation);
     }
 
     /// <summary>An OAuth error as sentences, with its usual cause.</summary>
@@ -82,7 +86,8 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
             "invalid_scope" => $" Check the scopes that the client '{clientId}' may request.",
             _ => "",
         };
-        return Hide($"The identity provider responds with {error}{(description is null ? "" : $": {description.TrimEnd('.')}")}.{advice}");
+        var detail = description is null ? "" : $": {description.TrimEnd('.')}";
+        return Hide($"The identity provider responds with {error}{detail}.{advice}");
     }
 
     /// <summary>A text without the client's secret and the given ones. Providers quote requests in their errors.</summary>
@@ -93,7 +98,7 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
         return redactor.Hide(text);
     }
 
-    private async Task<string> EndpointAsync(string name, CancellationToken cancellation) =>
+    private async Task<string> GetRequiredEndpointAsync(string name, CancellationToken cancellation) =>
         await FindEndpointAsync(name, cancellation) ?? throw new OidcException($"The identity provider {issuer} has no {name}.");
 
     private async Task<OidcResponse> SendAsync(string url, Dictionary<string, string>? form, CancellationToken cancellation)
@@ -117,9 +122,14 @@ public sealed class OidcClient(string issuer, string clientId, string? secret)
                 throw new OidcException(Hide(Explain(error, body["error_description"]), sent), error);
             }
 
-            return response.IsSuccessStatusCode && body is not null ? body : throw new OidcException(
-                $"The identity provider gives no result at {Hide(url)} (status {(int)response.StatusCode}). "
-                    + (isTemporary ? "Try again later." : "Check the issuer's URL."));
+            if (response.IsSuccessStatusCode && body is not null)
+            {
+                return body;
+            }
+
+            var advice = isTemporary ? "Try again later." : "Check the issuer's URL.";
+            throw new OidcException(
+                $"The identity provider gives no result at {Hide(url)} (status {(int)response.StatusCode}). {advice}");
         }
         catch (Exception e) when (e is HttpRequestException or OperationCanceledException && !cancellation.IsCancellationRequested)
         {

@@ -10,20 +10,29 @@ internal sealed class UserClusterSession : IAsyncDisposable
 {
     private readonly bool _ownsClient;
     private readonly Lazy<HttpClient> _http;
-    private readonly ClusterMonitor _watch;
+    private readonly ClusterMonitor _monitor;
 
     /// <param name="ownsClient">Whether this view disposes the client.</param>
     public UserClusterSession(ClusterClients clients, bool ownsClient)
     {
         var handler = clients.Handler ?? new SocketsHttpHandler { MaxResponseDrainSize = 0 };
-        handler = clients.IsReadOnly ? new ReadOnlyHandler(handler) : handler;
-        Clients = clients with { Handler = clients.Masks is null ? handler : new MaskHandler(handler) };
+        if (clients.IsReadOnly)
+        {
+            handler = new ReadOnlyHandler(handler);
+        }
+
+        if (clients.Masks is not null)
+        {
+            handler = new MaskHandler(handler);
+        }
+
+        Clients = clients with { Handler = handler };
         History = new ClusterHistory(clients.Client.Admin);
         _ownsClient = ownsClient;
         _http = new(() => new HttpClient(Clients.Handler) { Timeout = TimeSpan.FromMinutes(1) });
         var facts = new FactsReader(clients.Client, security: null, new WorkReader(() => clients.Connect, () => clients.Sql, () => Clients.Handler));
-        _watch = new ClusterMonitor(
-            within => facts.ReadAsync(machine: null, within),
+        _monitor = new ClusterMonitor(
+            cancellation => facts.ReadAsync(machine: null, cancellation),
             new AlertTracker(TimeSpan.Zero, TimeProvider.System),
             TimeSpan.FromSeconds(30),
             TimeProvider.System);
@@ -45,12 +54,12 @@ internal sealed class UserClusterSession : IAsyncDisposable
 
     /// <inheritdoc cref="ClusterMonitor.GetHealthAsync"/>
     public Task<HealthReport> GetHealthAsync(TimeSpan timeout, CancellationToken cancellation) =>
-        (Clients.Judge ?? _watch.GetHealthAsync)(timeout, cancellation);
+        (Clients.Judge ?? _monitor.GetHealthAsync)(timeout, cancellation);
 
     public async ValueTask DisposeAsync()
     {
         await History.DisposeAsync();
-        await _watch.DisposeAsync();
+        await _monitor.DisposeAsync();
         if (_http.IsValueCreated)
         {
             _http.Value.Dispose();

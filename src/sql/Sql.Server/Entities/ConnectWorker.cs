@@ -26,9 +26,9 @@ internal sealed class ConnectWorker : IConnectWorker, IDisposable
     public ConnectWorker(Uri address, TimeSpan? timeout = null, HttpMessageHandler? handler = null)
     {
         // A worker that listens on all addresses is reached on this machine.
-        _address = new Uri(
-            new UriBuilder(address) { UserName = "", Password = "", Host = address.Host is "0.0.0.0" or "[::]" ? "127.0.0.1" : address.Host }
-                .Uri.AbsoluteUri.TrimEnd('/') + "/");
+        var host = address.Host is "0.0.0.0" or "[::]" ? "127.0.0.1" : address.Host;
+        var withoutLogin = new UriBuilder(address) { UserName = "", Password = "", Host = host }.Uri;
+        _address = new Uri(withoutLogin.AbsoluteUri.TrimEnd('/') + "/");
         _http = new HttpClient(handler ?? new SocketsHttpHandler())
         {
             Timeout = timeout ?? TimeSpan.FromSeconds(5),
@@ -45,15 +45,15 @@ internal sealed class ConnectWorker : IConnectWorker, IDisposable
         SendAsync(HttpMethod.Get, "connectors", null, ConnectJson.Default.IReadOnlyListString, cancellation);
 
     public Task<ConnectorInfo> DescribeAsync(string connector, CancellationToken cancellation) =>
-        SendAsync(HttpMethod.Get, PathOf(connector), null, ConnectJson.Default.ConnectorInfo, cancellation);
+        SendAsync(HttpMethod.Get, BuildConnectorPath(connector), null, ConnectJson.Default.ConnectorInfo, cancellation);
 
     public Task<ConnectorStatus> StatusAsync(string connector, CancellationToken cancellation) =>
-        SendAsync(HttpMethod.Get, PathOf(connector) + "/status", null, ConnectJson.Default.ConnectorStatus, cancellation);
+        SendAsync(HttpMethod.Get, BuildConnectorPath(connector) + "/status", null, ConnectJson.Default.ConnectorStatus, cancellation);
 
     public async Task<IReadOnlyList<string>> TopicsAsync(string connector, CancellationToken cancellation)
     {
         var response = await SendAsync(
-            HttpMethod.Get, PathOf(connector) + "/topics", null, ConnectJson.Default.DictionaryStringUsedTopics, cancellation);
+            HttpMethod.Get, BuildConnectorPath(connector) + "/topics", null, ConnectJson.Default.DictionaryStringUsedTopics, cancellation);
         return response.GetValueOrDefault(connector)?.Topics ?? [];
     }
 
@@ -71,11 +71,12 @@ internal sealed class ConnectWorker : IConnectWorker, IDisposable
             ConnectJson.Default.ConnectorInfo,
             cancellation);
 
-    public Task DeleteAsync(string connector, CancellationToken cancellation) => SendAsync(HttpMethod.Delete, PathOf(connector), null, cancellation);
+    public Task DeleteAsync(string connector, CancellationToken cancellation) =>
+        SendAsync(HttpMethod.Delete, BuildConnectorPath(connector), null, cancellation);
 
     public void Dispose() => _http.Dispose();
 
-    private static string PathOf(string connector) => "connectors/" + Uri.EscapeDataString(connector);
+    private static string BuildConnectorPath(string connector) => "connectors/" + Uri.EscapeDataString(connector);
 
     private async Task<T> SendAsync<T>(HttpMethod method, string path, HttpContent? body, JsonTypeInfo<T> type, CancellationToken cancellation)
     {
@@ -100,22 +101,19 @@ internal sealed class ConnectWorker : IConnectWorker, IDisposable
             if (!response.IsSuccessStatusCode)
             {
                 throw new RejectedException(
-                    (int)response.StatusCode * 100, MessageOf(result) ?? $"The worker responds with status {(int)response.StatusCode}.");
+                    (int)response.StatusCode * 100, ParseErrorMessage(result) ?? $"The worker responds with status {(int)response.StatusCode}.");
             }
 
             return result;
         }
         catch (Exception e) when (e is HttpRequestException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
         {
-            throw new RejectedException(
-                Unavailable,
-                $"Kafka Connect does not respond at {_address}: "
-                    + $"{(e is HttpRequestException ? e.Message : $"it took longer than {_http.Timeout.TotalSeconds:0.#} seconds")}",
-                e);
+            var reason = e is HttpRequestException ? e.Message : $"it took longer than {_http.Timeout.TotalSeconds:0.#} seconds";
+            throw new RejectedException(Unavailable, $"Kafka Connect does not respond at {_address}: {reason}", e);
         }
     }
 
-    private static string? MessageOf(byte[] response)
+    private static string? ParseErrorMessage(byte[] response)
     {
         try
         {

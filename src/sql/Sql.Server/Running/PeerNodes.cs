@@ -50,7 +50,7 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
     /// Nodes that once ran a query and still respond. They are remembered because a node whose queries have all failed or are paused is in no group.
     /// Replaced, never modified.
     /// </summary>
-    private IReadOnlySet<string> _met = new HashSet<string>();
+    private IReadOnlySet<string> _rememberedNodes = new HashSet<string>();
 
     /// <summary>For the address of each node: the queries that it takes part in, and the partitions that it reads for them.</summary>
     public IReadOnlyDictionary<string, IReadOnlyDictionary<string, IReadOnlyList<TopicPartition>>> Known { get; private set; } =
@@ -74,7 +74,7 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
         var parts = from query in queries
                     where groups.ContainsKey(options.GroupOf(query))
                     from member in groups[options.GroupOf(query)].Members
-                    let address = Learn(TaskAssignor.InfoOf(member.UserData)?.Address)
+                    let address = StoreSecretAndGetAddress(TaskAssignor.InfoOf(member.UserData)?.Address)
                     where address is not null
                     select (address, query.Id, member.Partitions);
         // A node has a member for each of its threads.
@@ -84,20 +84,24 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
                 .ToDictionary(query => query.Key, query => (IReadOnlyList<TopicPartition>)[.. query.SelectMany(part => part.Partitions)]));
         Own = nodes.Remove(self, out var own) ? own : new Dictionary<string, IReadOnlyList<TopicPartition>>();
         Known = nodes;
-        var running = queries.Where(query => !query.IsPaused).Select(query => query.Id).ToList();
-        var silent = nodes.Keys.Union(_met)
-            .Where(node => !nodes.ContainsKey(node) || !running.TrueForAll(query => nodes.GetValueOrDefault(node)?.ContainsKey(query) == true))
-            .ToList();
-        var dropped = Task.WhenAll(nodes.Keys.Union(_met).Select(node => GetAsync(node, DroppedPath, ErrorsJson.Default.Dropped, cancellation)));
-        var responses = await Task.WhenAll(silent.Select(async node =>
+
+        // A node that is missing from the group of a running query may have an error to report.
+        var runningQueries = queries.Where(query => !query.IsPaused).Select(query => query.Id).ToList();
+        bool RunsAllQueries(string node) =>
+            nodes.TryGetValue(node, out var assignments) && runningQueries.TrueForAll(assignments.ContainsKey);
+
+        var peers = nodes.Keys.Union(_rememberedNodes).ToList();
+        var suspectPeers = peers.FindAll(node => !RunsAllQueries(node));
+        var dropped = Task.WhenAll(peers.Select(node => GetAsync(node, DroppedPath, ErrorsJson.Default.Dropped, cancellation)));
+        var responses = await Task.WhenAll(suspectPeers.Select(async node =>
             (Node: node, Errors: await GetAsync(node, ErrorsPath, ErrorsJson.Default.IReadOnlyDictionaryStringQueryError, cancellation))));
         Failures = responses.Where(response => response.Errors is not null).ToDictionary(response => response.Node, response => response.Errors!);
-        _met = nodes.Keys.Union(Failures.Keys).ToHashSet();
+        _rememberedNodes = nodes.Keys.Union(Failures.Keys).ToHashSet();
         Dropped = [.. (await dropped).OfType<IReadOnlyDictionary<string, DropReport>>()];
     }
 
     /// <summary>Whether a node runs queries, or did so earlier and responded to the last request.</summary>
-    public bool IsKnown(string node) => Known.ContainsKey(node) || _met.Contains(node);
+    public bool IsKnown(string node) => Known.ContainsKey(node) || _rememberedNodes.Contains(node);
 
     /// <summary>Sends a heartbeat to all known nodes. Group membership is not enough, because a killed node stays a member for a while.</summary>
     /// <returns>The addresses of the nodes that respond.</returns>
@@ -116,7 +120,7 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
 
     /// <summary>The <see cref="TopicStatistics"/> of the nodes that respond.</summary>
     public async Task<IEnumerable<IReadOnlyDictionary<string, IReadOnlyList<HostStatistic>>>> StatisticsAsync(CancellationToken cancellation) =>
-        (await Task.WhenAll(_met.Select(node => GetAsync(node, StatisticsPath, ErrorsJson.Default.Statistics, cancellation))))
+        (await Task.WhenAll(_rememberedNodes.Select(node => GetAsync(node, StatisticsPath, ErrorsJson.Default.Statistics, cancellation))))
             .OfType<IReadOnlyDictionary<string, IReadOnlyList<HostStatistic>>>();
 
     public void Dispose() => _http.Dispose();
@@ -125,7 +129,7 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
     {
         try
         {
-            using var request = RequestTo(node, HttpMethod.Post, path);
+            using var request = CreateRequest(node, HttpMethod.Post, path);
             request.Content = JsonContent.Create(body, type);
             using var response = await _http.SendAsync(request, cancellation);
             return response.IsSuccessStatusCode;
@@ -142,7 +146,7 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
     {
         try
         {
-            using var request = RequestTo(node, HttpMethod.Get, path);
+            using var request = CreateRequest(node, HttpMethod.Get, path);
             using var response = await _http.SendAsync(request, cancellation);
             return await response.EnsureSuccessStatusCode().Content.ReadFromJsonAsync(type, cancellation);
         }
@@ -154,7 +158,7 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
 
     /// <param name="reported">What a node publishes in a group: its address, preceded by <c>secret@</c> if it requires a secret.</param>
     /// <returns>The address alone.</returns>
-    private string? Learn(string? reported)
+    private string? StoreSecretAndGetAddress(string? reported)
     {
         if (reported?.Split('@', 2) is not [var secret, var address])
         {
@@ -166,9 +170,9 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
     }
 
     /// <exception cref="UriFormatException">The address that the group member published is invalid.</exception>
-    private HttpRequestMessage RequestTo(string node, HttpMethod method, string path)
+    private HttpRequestMessage CreateRequest(string node, HttpMethod method, string path)
     {
-        var request = new HttpRequestMessage(method, AddressOf(node, path));
+        var request = new HttpRequestMessage(method, BuildNodeUri(node, path));
         if (_secrets.TryGetValue(node, out var secret))
         {
             request.Headers.TryAddWithoutValidation("Authorization", $"{Scheme} {secret}");
@@ -177,10 +181,17 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
         return request;
     }
 
-    private Uri AddressOf(string node, string path) =>
-        new Uri($"{(options.HasTls ? "https" : "http")}://{node}") is { UserInfo: "", PathAndQuery: "/", Fragment: "" } address
-            ? new Uri(address, path)
-            : throw new UriFormatException($"'{node}' is no host with a port.");
+    private Uri BuildNodeUri(string node, string path)
+    {
+        var scheme = options.HasTls ? "https" : "http";
+        var address = new Uri($"{scheme}://{node}");
+        if (address is not { UserInfo: "", PathAndQuery: "/", Fragment: "" })
+        {
+            throw new UriFormatException($"'{node}' is no host with a port.");
+        }
+
+        return new Uri(address, path);
+    }
 
     /// <summary>Whether an error only means that the address does not respond, or does not belong to a node.</summary>
     private static bool IsUnreachable(Exception error, CancellationToken cancellation) =>

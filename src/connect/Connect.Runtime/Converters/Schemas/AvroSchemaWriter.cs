@@ -6,12 +6,12 @@ namespace Milena.Connect.Runtime;
 
 /// <summary>Writes a Connect schema as an Avro schema, with the names that Confluent's converter uses. An instance writes one schema.</summary>
 /// <remarks>
-/// The converter and the object store sinks compile this file. Subclasses decide on names, defaults and the order of properties: registries and
-/// stored objects depend on their exact text.
+/// Subclasses decide on names, defaults and the order of properties: registries and stored objects depend on their
+/// exact text.
 /// </remarks>
 internal abstract class AvroSchemaWriter
 {
-    private readonly Dictionary<string, Schema> _named = [];
+    private readonly Dictionary<string, Schema> _declaredTypes = [];
     private int _unnamedStructCount;
 
     /// <summary>How many names <see cref="NextMapEntryName"/> has returned.</summary>
@@ -159,22 +159,23 @@ internal abstract class AvroSchemaWriter
         }
     }
 
-    protected string NextStructName() => NumberedName(AvroNames.Default, ++_unnamedStructCount);
+    protected string NextStructName() => FormatNumberedName(AvroNames.Default, ++_unnamedStructCount);
 
-    protected string NextMapEntryName() => NumberedName(AvroNames.MapEntry, ++MapEntryCount);
+    protected string NextMapEntryName() => FormatNumberedName(AvroNames.MapEntry, ++MapEntryCount);
 
-    private static string NumberedName(string name, int number) => number > 1 ? $"{AvroNames.Space}.{name}{number}" : $"{AvroNames.Space}.{name}";
+    private static string FormatNumberedName(string name, int number) =>
+        number > 1 ? $"{AvroNames.Space}.{name}{number}" : $"{AvroNames.Space}.{name}";
 
     /// <returns>False if the same type has been declared with this name.</returns>
     private bool TryDeclare(string name, Schema schema)
     {
         var bare = schema with { IsOptional = false, Default = null };
-        if (_named.TryAdd(name, bare))
+        if (_declaredTypes.TryAdd(name, bare))
         {
             return true;
         }
 
-        if (!_named[name].Equals(bare))
+        if (!_declaredTypes[name].Equals(bare))
         {
             throw new DataException($"Two different types have the name {name}.");
         }

@@ -41,8 +41,8 @@ internal sealed class SearchServer : IDisposable
         _backoff = config.GetMs(SinkKeys.Backoff);
         var handler = new SocketsHttpHandler
         {
-            ConnectTimeout = OrForever(config.GetInt(SinkKeys.ConnectTimeout), 0),
-            PooledConnectionIdleTimeout = OrForever(config.GetInt(SinkKeys.IdleTime), -1),
+            ConnectTimeout = ToTimeout(config.GetInt(SinkKeys.ConnectTimeout), 0),
+            PooledConnectionIdleTimeout = ToTimeout(config.GetInt(SinkKeys.IdleTime), -1),
             AutomaticDecompression = _compresses ? DecompressionMethods.GZip : DecompressionMethods.None,
             AllowAutoRedirect = false,
             UseProxy = false,
@@ -63,7 +63,7 @@ internal sealed class SearchServer : IDisposable
             handler.SslOptions = tls;
         }
 
-        _responseTimeout = OrForever(config.GetInt(SinkKeys.ReadTimeout), 0);
+        _responseTimeout = ToTimeout(config.GetInt(SinkKeys.ReadTimeout), 0);
         _http = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
         if (config.Find(SinkKeys.User) is { Length: > 0 } user)
         {
@@ -73,7 +73,7 @@ internal sealed class SearchServer : IDisposable
     }
 
     /// <summary>The address in use, for messages.</summary>
-    public string Name => NameOf(Volatile.Read(ref _current));
+    public string Name => FormatAddress(Volatile.Read(ref _current));
 
     /// <returns>Null where the user has no certificates of their own.</returns>
     /// <exception cref="ConfigException">A setting is wrong, or a file cannot be read.</exception>
@@ -94,11 +94,14 @@ internal sealed class SearchServer : IDisposable
                 EnabledSslProtocols = options.Protocols,
                 CipherSuitesPolicy = ClientTls.SuitesOf(options),
                 CertificateChainPolicy = certificates.Trusted is null ? null : PeerCertificate.PolicyFor(certificates.Trusted),
-                RemoteCertificateValidationCallback = (connection, certificate, chain, errors) =>
-                    PeerCertificate.WhyRefused(
-                        certificate as X509Certificate2, chain, errors, certificates.Trusted,
-                        options.CheckHostName ? ((SslStream)connection).TargetHostName : null) is null,
+                RemoteCertificateValidationCallback = IsServerTrusted,
             };
+
+            bool IsServerTrusted(object connection, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
+            {
+                var host = options.CheckHostName ? ((SslStream)connection).TargetHostName : null;
+                return PeerCertificate.WhyRefused(certificate as X509Certificate2, chain, errors, certificates.Trusted, host) is null;
+            }
         }
         catch (Exception e) when (e is FormatException or PlatformNotSupportedException)
         {
@@ -119,19 +122,21 @@ internal sealed class SearchServer : IDisposable
         while (true)
         {
             var current = Volatile.Read(ref _current);
-            var name = NameOf(current);
+            var name = FormatAddress(current);
             string problem;
             Exception? cause = null;
             var retryAfter = TimeSpan.Zero;
             try
             {
-                var response = await TryAsync(method, new Uri(_urls[current], path), body, cancellation);
-                if (response.Status is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden)
+                var response = await SendOnceAsync(method, new Uri(_urls[current], path), body, cancellation);
+                if (response.Status == HttpStatusCode.Unauthorized)
                 {
-                    throw new ConnectException(
-                        response.Status == HttpStatusCode.Unauthorized
-                            ? $"{name} refuses the user ({SinkKeys.User}, {SinkKeys.Secret}): {response.Reason}"
-                            : $"{name} does not allow {method} {path}: {response.Reason}");
+                    throw new ConnectException($"{name} refuses the user ({SinkKeys.User}, {SinkKeys.Secret}): {response.Reason}");
+                }
+
+                if (response.Status == HttpStatusCode.Forbidden)
+                {
+                    throw new ConnectException($"{name} does not allow {method} {path}: {response.Reason}");
                 }
 
                 if (!HttpRetry.IsTemporary((int)response.Status))
@@ -143,13 +148,15 @@ internal sealed class SearchServer : IDisposable
                 // With several addresses, the next try goes to a server that has not asked for a pause.
                 retryAfter = _urls.Length == 1 ? response.RetryAfter : TimeSpan.Zero;
             }
-            catch (Exception e)
-                when (e is HttpRequestException or IOException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
+            catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
             {
                 cause = e;
-                problem = e is OperationCanceledException
-                    ? $"{name} does not respond in time ({SinkKeys.ConnectTimeout}, {SinkKeys.ReadTimeout})."
-                    : $"{name} does not respond: {e.GetBaseException().Message.TrimEnd('.')}.";
+                problem = $"{name} does not respond in time ({SinkKeys.ConnectTimeout}, {SinkKeys.ReadTimeout}).";
+            }
+            catch (Exception e) when (e is HttpRequestException or IOException)
+            {
+                cause = e;
+                problem = $"{name} does not respond: {e.GetBaseException().Message.TrimEnd('.')}.";
             }
 
             Interlocked.CompareExchange(ref _current, (current + 1) % _urls.Length, current);
@@ -159,30 +166,32 @@ internal sealed class SearchServer : IDisposable
 
     public void Dispose() => _http.Dispose();
 
-    private string NameOf(int index) => _urls[index].ToString().TrimEnd('/');
+    private string FormatAddress(int index) => _urls[index].ToString().TrimEnd('/');
 
-    private static TimeSpan OrForever(int ms, int forever) => ms == forever ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(ms);
+    private static TimeSpan ToTimeout(int ms, int forever) => ms == forever ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(ms);
 
-    private async Task<Response> TryAsync(HttpMethod method, Uri url, ReadOnlyMemory<byte> body, CancellationToken cancellation)
+    private async Task<Response> SendOnceAsync(HttpMethod method, Uri url, ReadOnlyMemory<byte> body, CancellationToken cancellation)
     {
-        using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        waiting.CancelAfter(_responseTimeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(_responseTimeout);
         using var request = new HttpRequestMessage(method, url);
         if (!body.IsEmpty)
         {
-            request.Content = new SentBytes(_compresses ? Compress(body) : body, () => waiting.CancelAfter(_responseTimeout));
-            request.Content.Headers.ContentType =
-                new MediaTypeHeaderValue(url.AbsolutePath.EndsWith("/_bulk", StringComparison.Ordinal) ? "application/x-ndjson" : "application/json");
+            var payload = _compresses ? Compress(body) : body;
+            request.Content = new SentBytes(payload, () => deadline.CancelAfter(_responseTimeout));
+            var isBulk = url.AbsolutePath.EndsWith("/_bulk", StringComparison.Ordinal);
+            var mediaType = isBulk ? "application/x-ndjson" : "application/json";
+            request.Content.Headers.ContentType = new MediaTypeHeaderValue(mediaType);
             if (_compresses)
             {
                 request.Content.Headers.ContentEncoding.Add("gzip");
             }
         }
 
-        using var response = await _http.SendAsync(request, waiting.Token);
-        var result = await response.Content.ReadAsByteArrayAsync(waiting.Token);
-        return new Response(
-            response.StatusCode, result, response.IsSuccessStatusCode ? "" : ReasonOf(response.StatusCode, result), HttpRetry.RetryAfterOf(response));
+        using var response = await _http.SendAsync(request, deadline.Token);
+        var result = await response.Content.ReadAsByteArrayAsync(deadline.Token);
+        var reason = response.IsSuccessStatusCode ? "" : ParseErrorReason(response.StatusCode, result);
+        return new Response(response.StatusCode, result, reason, HttpRetry.RetryAfterOf(response));
     }
 
     private static ReadOnlyMemory<byte> Compress(ReadOnlyMemory<byte> body)
@@ -199,16 +208,18 @@ internal sealed class SearchServer : IDisposable
     /// <summary>
     /// The reason of an error. The engines send <c>{"error":{"type":…,"reason":…}}</c>; a proxy in front of them may send anything.
     /// </summary>
-    private static string ReasonOf(HttpStatusCode status, byte[] response)
+    private static string ParseErrorReason(HttpStatusCode status, byte[] response)
     {
         var text = Encoding.UTF8.GetString(response).Trim();
         try
         {
             using var json = JsonDocument.Parse(response);
-            text = json.RootElement.ValueKind == JsonValueKind.Object && json.RootElement.TryGetProperty("error", out var error)
-                    && error.ValueKind == JsonValueKind.Object
-                ? ItemError.Read(error).ToString()
-                : text;
+            if (json.RootElement.ValueKind == JsonValueKind.Object
+                && json.RootElement.TryGetProperty("error", out var error)
+                && error.ValueKind == JsonValueKind.Object)
+            {
+                text = ItemError.Read(error).ToString();
+            }
         }
         catch (JsonException)
         {

@@ -12,8 +12,11 @@ namespace Milena.Connectors.Files;
 
 /// <summary>Reads the header and the blocks of an Avro object container file.</summary>
 /// <remarks>
-/// The header is "Obj", the byte 1, a map of metadata and a marker of 16 bytes. Each block is a count of values, a length, the compressed values
-/// and that marker. Counts and lengths are zigzag varints. Source: "Object Container Files" in Avro's specification.
+/// <code>
+/// header   "Obj" | the byte 1 | map of metadata | sync marker of 16 bytes
+/// block    count of values | length | compressed values | the same sync marker
+/// </code>
+/// Counts and lengths are zigzag varints. Source: "Object Container Files" in Avro's specification.
 /// </remarks>
 internal sealed class AvroContainer
 {
@@ -24,7 +27,7 @@ internal sealed class AvroContainer
 
     private readonly string _file;
     private readonly Stream _content;
-    private readonly string _codec = "null";
+    private readonly string _codec;
     private readonly byte[] _marker;
 
     /// <exception cref="DataException">The file is no such container, or its codec is not supported.</exception>
@@ -37,22 +40,10 @@ internal sealed class AvroContainer
             throw new DataException($"{file} is not an Avro container file: it does not begin with \"Obj\".");
         }
 
-        string? schema = null;
-        while (ReadLong() is var entries and not 0)
-        {
-            // A negative count is followed by the length of its entries.
-            _ = entries < 0 ? ReadLong() : 0;
-            for (; entries != 0; entries -= Math.Sign(entries))
-            {
-                var name = ReadText();
-                var value = ReadText();
-                schema = name == "avro.schema" ? value : schema;
-                _codec = name == "avro.codec" ? value : _codec;
-            }
-        }
-
+        var (schema, codec) = ReadMetadata();
+        _codec = codec;
         _marker = ReadBytes(MarkerBytes);
-        Schema = schema ?? throw Damaged("it has no schema");
+        Schema = schema ?? throw CreateDamagedError("it has no schema");
         if (_codec is not ("null" or "deflate" or "snappy" or "zstandard" or "bzip2"))
         {
             throw new DataException($"{file} has the codec {_codec}, which is not supported. Use null, deflate, snappy, zstandard or bzip2.");
@@ -74,9 +65,12 @@ internal sealed class AvroContainer
 
         var count = ReadLong(first);
         var packed = ReadBytes(ReadLong());
-        return count is >= 0 and <= MaxBlockLength && ReadBytes(MarkerBytes).AsSpan().SequenceEqual(_marker)
-            ? ((int)count, packed)
-            : throw Damaged("a block has a wrong count or marker");
+        if (count is < 0 or > MaxBlockLength || !TryReadSyncMarker())
+        {
+            throw CreateDamagedError("a block has a wrong count or marker");
+        }
+
+        return ((int)count, packed);
     }
 
     /// <exception cref="DataException">The block is damaged or too long.</exception>
@@ -107,7 +101,7 @@ internal sealed class AvroContainer
         var compressed = packed[..Math.Max(0, packed.Length - sizeof(uint))];
         if ((uint)Snappy.GetUncompressedLength(compressed) > MaxBlockLength)
         {
-            throw TooLong();
+            throw CreateTooLongError();
         }
 
         var data = Snappy.DecompressToArray(compressed);
@@ -124,26 +118,70 @@ internal sealed class AvroContainer
         using var source = unpacking;
         var data = new MemoryStream();
         Span<byte> piece = stackalloc byte[8 << 10];
-        while (source.Read(piece) is var count and > 0)
+        while (true)
         {
-            data.Write(data.Length + count <= MaxBlockLength ? piece[..count] : throw TooLong());
-        }
+            var count = source.Read(piece);
+            if (count <= 0)
+            {
+                return data.GetBuffer().AsMemory(0, (int)data.Length);
+            }
 
-        return data.GetBuffer().AsMemory(0, (int)data.Length);
+            if (data.Length + count > MaxBlockLength)
+            {
+                throw CreateTooLongError();
+            }
+
+            data.Write(piece[..count]);
+        }
     }
 
-    private static InvalidDataException TooLong() => new($"It is longer than {MaxBlockLength} bytes.");
+    private static InvalidDataException CreateTooLongError() => new($"It is longer than {MaxBlockLength} bytes.");
+
+    private (string? Schema, string Codec) ReadMetadata()
+    {
+        string? schema = null;
+        var codec = "null";
+        for (var entries = ReadLong(); entries != 0; entries = ReadLong())
+        {
+            if (entries < 0)
+            {
+                // A negative count is followed by the length of its entries.
+                _ = ReadLong();
+            }
+
+            for (var remaining = entries; remaining != 0; remaining -= Math.Sign(entries))
+            {
+                var name = ReadText();
+                var value = ReadText();
+                if (name == "avro.schema")
+                {
+                    schema = value;
+                }
+                else if (name == "avro.codec")
+                {
+                    codec = value;
+                }
+            }
+        }
+
+        return (schema, codec);
+    }
+
+    private bool TryReadSyncMarker() => ReadBytes(MarkerBytes).AsSpan().SequenceEqual(_marker);
 
     private string ReadText() => Encoding.UTF8.GetString(ReadBytes(ReadLong()));
 
     private byte[] ReadBytes(long length)
     {
-        var bytes = length is >= 0 and <= MaxBlockLength
-            ? new byte[length]
-            : throw Damaged($"a block has the length {length}, and at most {MaxBlockLength} bytes are supported");
+        if (length is < 0 or > MaxBlockLength)
+        {
+            throw CreateDamagedError($"a block has the length {length}, and at most {MaxBlockLength} bytes are supported");
+        }
+
+        var bytes = new byte[length];
         if (_content.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false) != length)
         {
-            throw CutOff();
+            throw CreateTruncatedError();
         }
 
         return bytes;
@@ -157,17 +195,22 @@ internal sealed class AvroContainer
         var zigzag = 0UL;
         for (var shift = 0; shift < 64; shift += 7, next = _content.ReadByte())
         {
-            zigzag |= next >= 0 ? (ulong)(next & 0x7F) << shift : throw CutOff();
+            if (next < 0)
+            {
+                throw CreateTruncatedError();
+            }
+
+            zigzag |= (ulong)(next & 0x7F) << shift;
             if (next < 0x80)
             {
                 return (long)(zigzag >> 1) ^ -(long)(zigzag & 1);
             }
         }
 
-        throw Damaged("a number has too many bytes");
+        throw CreateDamagedError("a number has too many bytes");
     }
 
-    private DataException CutOff() => Damaged("it is cut off");
+    private DataException CreateTruncatedError() => CreateDamagedError("it is cut off");
 
-    private DataException Damaged(string reason) => new($"{_file} cannot be read as an Avro container file: {reason}.");
+    private DataException CreateDamagedError(string reason) => new($"{_file} cannot be read as an Avro container file: {reason}.");
 }

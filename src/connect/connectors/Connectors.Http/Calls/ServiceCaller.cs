@@ -66,11 +66,12 @@ internal sealed class ServiceCaller : IDisposable
     {
         var origin = call.Address;
         var mayRenew = _authorization.CanRenew;
-        for (var redirects = 0; ;)
+        var redirects = 0;
+        while (true)
         {
-            var isHome = Addresses.AreOneService(origin, call.Address);
-            var (response, location) = await SendOnceAsync(call, isHome, cancellation);
-            if (response.Status == 401 && mayRenew && isHome)
+            var isOriginalService = Addresses.AreOneService(origin, call.Address);
+            var (response, location) = await SendOnceAsync(call, isOriginalService, cancellation);
+            if (response.Status == 401 && mayRenew && isOriginalService)
             {
                 // The token was revoked or expired early: fetch a new one, once.
                 mayRenew = false;
@@ -83,12 +84,13 @@ internal sealed class ServiceCaller : IDisposable
                 return response;
             }
 
-            if (++redirects > MaxRedirects)
+            redirects++;
+            if (redirects > MaxRedirects)
             {
                 throw new ConnectException($"{response.Service} redirects more than {MaxRedirects} times.");
             }
 
-            call = Follow(call, response, location);
+            call = CreateRedirectedCall(call, response, location);
         }
     }
 
@@ -99,7 +101,7 @@ internal sealed class ServiceCaller : IDisposable
     }
 
     /// <summary>Follows a redirect. Another host gets no headers except Accept, because they may hold secrets.</summary>
-    private static HttpCall Follow(HttpCall call, HttpResponse response, Uri location)
+    private static HttpCall CreateRedirectedCall(HttpCall call, HttpResponse response, Uri location)
     {
         if (location.Scheme != call.Address.Scheme && location.Scheme != Uri.UriSchemeHttps)
         {
@@ -114,44 +116,52 @@ internal sealed class ServiceCaller : IDisposable
                 $"{response.Service} redirects to {ServiceOf(location)}. Only requests without a body are sent to another host: set that address.");
         }
 
-        return new HttpCall(keepsBody || call.Method == HttpMethod.Head ? call.Method : HttpMethod.Get, location)
+        var method = keepsBody || call.Method == HttpMethod.Head ? call.Method : HttpMethod.Get;
+        return new HttpCall(method, location)
         {
-            Headers =
-            [
-                .. call.Headers.Where(
-                    header => isSameService
-                        ? keepsBody || !header.Key.StartsWith("Content-", StringComparison.OrdinalIgnoreCase)
-                        : header.Key.Equals("Accept", StringComparison.OrdinalIgnoreCase))
-            ],
+            Headers = [.. call.Headers.Where(header => IsHeaderForwarded(header.Key))],
             Body = keepsBody ? call.Body : null,
         };
+
+        bool IsHeaderForwarded(string name)
+        {
+            if (!isSameService)
+            {
+                return name.Equals("Accept", StringComparison.OrdinalIgnoreCase);
+            }
+
+            return keepsBody || !name.StartsWith("Content-", StringComparison.OrdinalIgnoreCase);
+        }
     }
 
-    private async Task<(HttpResponse Response, Uri? Location)> SendOnceAsync(HttpCall call, bool isHome, CancellationToken cancellation)
+    private async Task<(HttpResponse Response, Uri? Location)> SendOnceAsync(HttpCall call, bool isOriginalService, CancellationToken cancellation)
     {
         var service = ServiceOf(call.Address);
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        ending.CancelAfter(_options.ConnectTimeout + _options.ResponseTimeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(_options.ConnectTimeout + _options.ResponseTimeout);
         try
         {
             using var message = call.ToMessage();
-            if (isHome && await _authorization.HeaderAsync(ending.Token) is { } header)
+            if (isOriginalService && await _authorization.HeaderAsync(deadline.Token) is { } header)
             {
                 message.Headers.Remove("Authorization");
                 message.Headers.TryAddWithoutValidation("Authorization", header);
             }
 
-            using var response = await _client.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, ending.Token);
-            ending.CancelAfter(_options.ResponseTimeout);
+            using var response = await _client.SendAsync(message, HttpCompletionOption.ResponseHeadersRead, deadline.Token);
+            deadline.CancelAfter(_options.ResponseTimeout);
             var type = response.Content.Headers.ContentType;
             var result = new HttpResponse(
                 (int)response.StatusCode, response.ReasonPhrase ?? "", service, type?.MediaType, type?.CharSet,
-                await ReadAsync(response, service, ending), HttpRetry.RetryAfterOf(response), call.Address,
+                await ReadBodyAsync(response, service, deadline), HttpRetry.RetryAfterOf(response), call.Address,
                 LinkHeader.FindNext(response, call.Address));
-            var location = response.Headers.Location is { } target && result.Status is 301 or 302 or 303 or 307 or 308
-                ? new Uri(call.Address, target)
-                : null;
-            return (result, location);
+            var isRedirect = result.Status is 301 or 302 or 303 or 307 or 308;
+            if (isRedirect && response.Headers.Location is { } target)
+            {
+                return (result, new Uri(call.Address, target));
+            }
+
+            return (result, null);
         }
         catch (OperationCanceledException e) when (!cancellation.IsCancellationRequested)
         {
@@ -168,13 +178,19 @@ internal sealed class ServiceCaller : IDisposable
         }
     }
 
-    private async Task<byte[]> ReadAsync(HttpResponseMessage response, string service, CancellationTokenSource ending)
+    private async Task<byte[]> ReadBodyAsync(HttpResponseMessage response, string service, CancellationTokenSource deadline)
     {
-        await using var stream = await response.Content.ReadAsStreamAsync(ending.Token);
+        await using var stream = await response.Content.ReadAsStreamAsync(deadline.Token);
         using var body = new MemoryStream();
         var buffer = new byte[64 << 10];
-        while (await stream.ReadAsync(buffer, ending.Token) is > 0 and var count)
+        while (true)
         {
+            var count = await stream.ReadAsync(buffer, deadline.Token);
+            if (count == 0)
+            {
+                break;
+            }
+
             if (body.Length + count > _options.MaxResponseBytes)
             {
                 if (_options.TruncatesResponses)
@@ -189,7 +205,7 @@ internal sealed class ServiceCaller : IDisposable
 
             body.Write(buffer, 0, count);
             // Restart the timeout: it limits silence, not the length of a response.
-            ending.CancelAfter(_options.ResponseTimeout);
+            deadline.CancelAfter(_options.ResponseTimeout);
         }
 
         return body.ToArray();

@@ -71,27 +71,28 @@ internal sealed class SalesforceClient : IDisposable
     /// <exception cref="SalesforceException">It refuses the request.</exception>
     public async Task<JsonDocument> SendAsync(HttpMethod method, string path, object? body, CancellationToken cancellation, TimeSpan? timeout = null)
     {
-        for (var isNew = false; ;)
+        var isNewSession = false;
+        while (true)
         {
             if (_token is null)
             {
                 await LogInAsync(cancellation);
-                isNew = true;
+                isNewSession = true;
             }
 
             using var request = new HttpRequestMessage(method, new Uri(_instance!, path));
             request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", _token);
-            request.Content = body is null
-                ? null
-                : new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(body))
-                {
-                    Headers = { ContentType = new MediaTypeHeaderValue("application/json") }
-                };
+            if (body is not null)
+            {
+                request.Content = new ByteArrayContent(JsonSerializer.SerializeToUtf8Bytes(body));
+                request.Content.Headers.ContentType = new MediaTypeHeaderValue("application/json");
+            }
+
             try
             {
-                return await ReadAsync(request, timeout ?? _timeout, cancellation);
+                return await SendAndParseAsync(request, timeout ?? _timeout, cancellation);
             }
-            catch (SalesforceException e) when (e.Status == 401 && !isNew)
+            catch (SalesforceException e) when (e.Status == 401 && !isNewSession)
             {
                 EndSession();
             }
@@ -115,7 +116,7 @@ internal sealed class SalesforceClient : IDisposable
         };
         try
         {
-            using var response = await ReadAsync(request, _timeout, cancellation);
+            using var response = await SendAndParseAsync(request, _timeout, cancellation);
             _token = response.RootElement.GetProperty("access_token").GetString();
             _instance = new Uri(response.RootElement.GetProperty("instance_url").GetString()!);
         }
@@ -130,16 +131,16 @@ internal sealed class SalesforceClient : IDisposable
         }
     }
 
-    private async Task<JsonDocument> ReadAsync(HttpRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+    private async Task<JsonDocument> SendAndParseAsync(HttpRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
     {
         var host = request.RequestUri!.Authority;
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        ending.CancelAfter(timeout);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(timeout);
         try
         {
-            using var response = await _http.SendAsync(request, ending.Token);
+            using var response = await _http.SendAsync(request, deadline.Token);
             ServerTime = response.Headers.Date ?? DateTimeOffset.UtcNow;
-            var body = await response.Content.ReadAsByteArrayAsync(ending.Token);
+            var body = await response.Content.ReadAsByteArrayAsync(deadline.Token);
             if (!response.IsSuccessStatusCode)
             {
                 throw SalesforceException.From(response, Encoding.UTF8.GetString(body));
