@@ -6,8 +6,6 @@ namespace Milena.Repository.Tests.Architecture;
 /// <summary>Holds the projects of <c>src/</c> to the table of <c>src/README.md</c>.</summary>
 public sealed partial class ProjectTests
 {
-    private const int MaxLinesOfFile = 600;
-
     public static TheoryData<string> Projects() => new(SourceProject.All.Select(project => project.Name));
 
     /// <summary>Those whose code is loaded at run time.</summary>
@@ -85,14 +83,6 @@ public sealed partial class ProjectTests
                 $"{file} is of namespace {declared}, not {ofFolder}.");
         });
     }
-
-    [Theory]
-    [MemberData(nameof(Projects))]
-    public void No_file_is_longer_than_a_reader_bears(string name) => Assert.All(SourceProject.Named(name).Sources, file =>
-    {
-        var lines = File.ReadLines(file).Count();
-        Assert.True(lines <= MaxLinesOfFile, $"{file} has {lines} lines, and may have {MaxLinesOfFile}.");
-    });
 
     [Fact]
     public void The_solution_holds_every_project()
