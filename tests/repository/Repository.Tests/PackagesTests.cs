@@ -64,7 +64,7 @@ public sealed partial class PackagesTests : IDisposable
         Assert.Equal(
             [
                 "Akka", "Akka.Remote", "Google.Protobuf", "K4os.Compression.LZ4.Streams", "Microsoft.Extensions.Logging",
-                "Microsoft.Extensions.Logging.Abstractions", "Milena.TextFiles", "Snappier", "System.IO.Hashing", "ZstdSharp.Port"
+                "Microsoft.Extensions.Logging.Abstractions", "Milena.Platform", "Milena.TextFiles", "Snappier", "System.IO.Hashing", "ZstdSharp.Port"
             ],
             DependenciesOf(files["Milena.Client"]).Order(StringComparer.Ordinal));
         Assert.Equal(

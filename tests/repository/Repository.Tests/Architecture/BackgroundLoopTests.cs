@@ -6,9 +6,9 @@ public sealed class BackgroundLoopTests
     /// <summary>The loops that need no supervision, each with the reason.</summary>
     private static readonly Dictionary<string, string> Excepted = new()
     {
-        ["Model: ServiceThreadPool.Serve"] = "It runs tasks and their continuations, which hand their exceptions to the callers that await them.",
-        ["Model: ServiceThreadPool.Supervise"] = "Only starting a thread can fail, and it tries that again.",
-        ["Model: FixedThreadPool.GrowWhileExhausted"] = "It only reads and sets the limits of the thread pool, which throws nothing.",
+        ["Platform: ServiceThreadPool.Serve"] = "It runs tasks and their continuations, which hand their exceptions to the callers that await them.",
+        ["Platform: ServiceThreadPool.Supervise"] = "Only starting a thread can fail, and it tries that again.",
+        ["Platform: FixedThreadPool.GrowWhileExhausted"] = "It only reads and sets the limits of the thread pool, which throws nothing.",
         ["Threading: LoopThreads.Run"] = "It runs continuations and mailboxes, which hand their exceptions to their callers and supervisors.",
         ["Threading: LoopWatchdog.Run"] = "Only starting a thread can fail, and it tries that again.",
         ["Storage: DiskThreads.Run"] = "It only runs tasks, and each task hands its exception to the caller that awaits it.",
@@ -24,7 +24,7 @@ public sealed class BackgroundLoopTests
             .Select(loop => $"{project}: {loop}")).ToList();
 
         var unknown = bare.Except(Excepted.Keys).ToList();
-        Assert.True(unknown.Count == 0, $"Start these loops with SupervisedLoop (src/foundation/Model/README.md):\n{string.Join('\n', unknown)}");
+        Assert.True(unknown.Count == 0, $"Start these loops with SupervisedLoop (src/foundation/Platform/README.md):\n{string.Join('\n', unknown)}");
         Assert.Empty(Excepted.Keys.Except(bare));
     }
 

@@ -71,7 +71,12 @@ public sealed partial class ProjectTests
     public void A_namespace_is_its_folder_or_one_above_it_within_the_project(string name)
     {
         var project = SourceProject.Named(name);
-        Assert.All(project.Sources, file =>
+        // A released type keeps its namespace when it moves.
+        var forwardedTypes = File.ReadAllText(Checkout.InProject("Model", "ForwardedTypes.cs"));
+        bool IsForwarded(string file) =>
+            forwardedTypes.Contains($"typeof({Path.GetFileNameWithoutExtension(file)})", StringComparison.Ordinal);
+
+        Assert.All(project.Sources.Where(file => !IsForwarded(file)), file =>
         {
             var folder = Path.GetRelativePath(project.Folder, Path.GetDirectoryName(file)!);
             var ofFolder = folder == "." ? project.Namespace : $"{project.Namespace}.{folder.Replace(Path.DirectorySeparatorChar, '.')}";

@@ -36,7 +36,14 @@ internal static class ApiReader
     {
         var assembly = (IAssemblySymbol)compilation.GetAssemblyOrModuleSymbol(reference)!;
         var facts = new List<ApiFact>();
-        foreach (var type in FindVisibleTypes(assembly.GlobalNamespace))
+        var types = FindVisibleTypes(assembly.GlobalNamespace);
+        foreach (var forwarded in assembly.GetForwardedTypes().Where(IsVisible))
+        {
+            types.Add(forwarded);
+            types.AddRange(FindVisibleTypes(forwarded));
+        }
+
+        foreach (var type in types)
         {
             var name = type.ToDisplayString(NameFormat);
             var members = type.GetMembers().Concat(FindAbstractMethods(type)).Where(IsListedMember).ToList();

@@ -1,0 +1,52 @@
+namespace Milena.Platform;
+
+/// <summary>Starts threads in a process that may be at its limit. .NET reports that as a lack of memory.</summary>
+internal static class OwnThreads
+{
+    /// <summary>Runs blocking work on a thread of its own, or on the thread pool if the system has none to give.</summary>
+    public static Task<T> Run<T>(Func<T> work)
+    {
+        try
+        {
+            return Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        }
+        catch (TaskSchedulerException)
+        {
+            return Task.Run(work);
+        }
+    }
+
+    /// <inheritdoc cref="Run{T}"/>
+    public static Task Run(Action work) => Run(() =>
+    {
+        work();
+        return true;
+    });
+
+    /// <summary>Tries whether so many more threads can run at once. Call it before code that cannot cope with a refusal.</summary>
+    public static bool CanStart(int count)
+    {
+        using var released = new ManualResetEventSlim(initialState: false, spinCount: 0);
+        var started = new List<Thread>(count);
+        try
+        {
+            for (var i = 0; i < count; i++)
+            {
+                var thread = new Thread(released.Wait) { IsBackground = true };
+                thread.UnsafeStart();
+                started.Add(thread);
+            }
+
+            return true;
+        }
+        catch (Exception error) when (error is OutOfMemoryException or ThreadStartException)
+        {
+            return false;
+        }
+        finally
+        {
+            released.Set();
+            started.ForEach(thread => thread.Join());
+        }
+    }
+}

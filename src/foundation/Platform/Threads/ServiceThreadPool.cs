@@ -1,0 +1,238 @@
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+
+namespace Milena.Platform;
+
+/// <summary>The threads behind <see cref="ServiceThreads"/>. Short work shares a few of them; long or blocked work keeps one for itself.</summary>
+/// <remarks>
+/// A worker needs a slot to take work. While work waits, the supervisor takes the slots from workers that are busy with long work, and gives them
+/// to other workers. Only the supervisor starts threads, so that each starts with the priority of the process. As on .NET's thread pool, an
+/// exception from a callback ends the process; tasks throw none.
+/// </remarks>
+internal sealed class ServiceThreadPool : SynchronizationContext
+{
+    public const string ThreadName = "milena.service";
+
+    /// <summary>Above the connections of all ports together, because each may block a thread until other work has run.</summary>
+    private const int MaxThreads = 8192;
+
+    private static readonly int Slots = Math.Max(4, Environment.ProcessorCount);
+    private static readonly TimeSpan LongWork = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(20);
+
+    private readonly Lock _gate = new();
+    private readonly Queue<Work> _queue = new();
+    private readonly List<Worker> _inSlots = new(Slots);
+    private readonly LinkedList<Worker> _idle = new();
+    private readonly AutoResetEvent _backlog = new(false);
+    private bool _isSupervising;
+    private int _threads;
+
+    /// <summary>The workers that have got a slot, and have not looked at the queue yet.</summary>
+    private int _waking;
+
+    public ServiceThreadPool() => new Thread(Supervise) { IsBackground = true, Name = "milena.spawner" }.UnsafeStart();
+
+    private bool HasBacklog => _queue.Count > _waking;
+
+    public override SynchronizationContext CreateCopy() => this;
+
+    public override void Post(SendOrPostCallback d, object? state)
+    {
+        var work = new Work(d, state, ExecutionContext.Capture());
+        AutoResetEvent? signal = null;
+        lock (_gate)
+        {
+            _queue.Enqueue(work);
+            if (HasBacklog && _inSlots.Count < Slots && TakeIdleWorker() is { } worker)
+            {
+                GiveSlot(worker);
+                signal = worker.Signal;
+            }
+            else if (HasBacklog && !_isSupervising)
+            {
+                _isSupervising = true;
+                signal = _backlog;
+            }
+        }
+
+        // Outside the lock, which the broker's threads take too: the woken thread may preempt this one.
+        signal?.Set();
+    }
+
+    private void Supervise()
+    {
+        while (_backlog.WaitOne())
+        {
+            while (ContinuesSupervising())
+            {
+                if (!TryAddWorker())
+                {
+                    Thread.Sleep(LongWork);
+                }
+            }
+        }
+    }
+
+    private bool ContinuesSupervising()
+    {
+        lock (_gate)
+        {
+            _isSupervising = HasBacklog;
+            return _isSupervising;
+        }
+    }
+
+    private bool TryAddWorker()
+    {
+        Worker? added = null;
+        try
+        {
+            Worker? idle;
+            lock (_gate)
+            {
+                _inSlots.RemoveAll(static worker => !worker.IsWaking && Stopwatch.GetElapsedTime(worker.BusySince) >= LongWork);
+                if (_inSlots.Count == Slots || (_idle.Count == 0 && _threads == MaxThreads))
+                {
+                    return false;
+                }
+
+                idle = TakeIdleWorker();
+                if (idle is null)
+                {
+                    added = new Worker();
+                    _threads++;
+                }
+
+                GiveSlot(idle ?? added!);
+            }
+
+            idle?.Signal.Set();
+            if (added is not null)
+            {
+                new Thread(Serve) { IsBackground = true, Name = ThreadName }.UnsafeStart(added);
+            }
+
+            return true;
+        }
+        catch (Exception e) when (e is OutOfMemoryException or ThreadStartException)
+        {
+            // The system has no thread to give. The work stays in the queue, and the supervisor tries again.
+            lock (_gate)
+            {
+                if (added is not null)
+                {
+                    _inSlots.Remove(added);
+                    _waking--;
+                    _threads--;
+                }
+            }
+
+            return false;
+        }
+    }
+
+    /// <summary>Takes the worker that ran last, so that the others reach their timeout.</summary>
+    private Worker? TakeIdleWorker()
+    {
+        var worker = _idle.Last?.Value;
+        if (worker is not null)
+        {
+            _idle.RemoveLast();
+        }
+
+        return worker;
+    }
+
+    private void GiveSlot(Worker worker)
+    {
+        _inSlots.Add(worker);
+        worker.IsWaking = true;
+        _waking++;
+    }
+
+    private void Serve(object? state)
+    {
+        var worker = (Worker)state!;
+        using var signal = worker.Signal;
+        ServicePriority.ApplyToCurrentThread();
+        SetSynchronizationContext(this);
+        var empty = ExecutionContext.Capture()!;
+        var isNeeded = true;
+        while (isNeeded)
+        {
+            var hasRunWork = TryRunNext(worker, empty);
+            if (!hasRunWork)
+            {
+                isNeeded = WaitForSlot(worker);
+            }
+        }
+    }
+
+    /// <returns>False if the worker is now idle.</returns>
+    /// <remarks>Not inlined, so that an idle thread's stack does not keep its last work alive.</remarks>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private bool TryRunNext(Worker worker, ExecutionContext empty)
+    {
+        Work work;
+        lock (_gate)
+        {
+            if (worker.IsWaking)
+            {
+                _waking--;
+                worker.IsWaking = false;
+            }
+
+            _inSlots.Remove(worker);
+            if (_inSlots.Count == Slots || !_queue.TryDequeue(out work))
+            {
+                _idle.AddLast(worker.Node);
+                return false;
+            }
+
+            _inSlots.Add(worker);
+            worker.BusySince = Stopwatch.GetTimestamp();
+        }
+
+        ExecutionContext.Restore(work.Context ?? empty);
+        work.Callback(work.State);
+        ExecutionContext.Restore(empty);
+        SetSynchronizationContext(this);
+        return true;
+    }
+
+    /// <returns>False if the thread has been idle for so long that it ends.</returns>
+    private bool WaitForSlot(Worker worker)
+    {
+        while (!worker.Signal.WaitOne(IdleTimeout))
+        {
+            lock (_gate)
+            {
+                if (!worker.IsWaking)
+                {
+                    _idle.Remove(worker.Node);
+                    _threads--;
+                    return false;
+                }
+            }
+        }
+
+        return true;
+    }
+
+    private readonly record struct Work(SendOrPostCallback Callback, object? State, ExecutionContext? Context);
+
+    private sealed class Worker
+    {
+        public Worker() => Node = new LinkedListNode<Worker>(this);
+
+        /// <summary>Allocated once, so that a worker can become idle while the heap is full.</summary>
+        public LinkedListNode<Worker> Node { get; }
+
+        public AutoResetEvent Signal { get; } = new(false);
+
+        public bool IsWaking { get; set; }
+
+        public long BusySince { get; set; }
+    }
+}

@@ -1,0 +1,184 @@
+namespace Milena.Platform;
+
+/// <summary>Runs a background loop so that no exception ends it unnoticed: the loop restarts after a pause, or its owner is notified.</summary>
+/// <remarks>
+/// <code>
+/// _running = SupervisedLoop.Restarts((error, pause) => Failed(_logger, error, pause)).Start(RunAsync, _stopping.Token);
+/// _running = SupervisedLoop.Ends(context.Fail).StartThread("milena.disk", Run, _stopping.Token);
+/// </code>
+/// The body is the whole loop, not one round of it. It runs at least once, and is done when it returns. After an exception it is called
+/// from its beginning, so it must not keep in local variables what it has taken and not finished. Once the owner stops the loop, the body
+/// is not called again, and a cancellation or a disposed object is no failure. The task fails only if telling the owner fails.
+/// </remarks>
+internal sealed record SupervisedLoop
+{
+    /// <summary>The options with which a task on any scheduler behaves like one from <c>Task.Run</c>.</summary>
+    public const TaskCreationOptions AsTaskRun = TaskCreationOptions.DenyChildAttach | TaskCreationOptions.HideScheduler;
+
+    private SupervisedLoop()
+    {
+    }
+
+    private Action<Exception, TimeSpan>? Log { get; init; }
+
+    private Func<Exception, bool> IsFinal { get; init; } = _ => false;
+
+    private Action<Exception>? NotifyOwner { get; init; }
+
+    private TimeSpan MinBackoff { get; init; } = TimeSpan.FromMilliseconds(100);
+
+    private TimeSpan MaxBackoff { get; init; } = TimeSpan.FromSeconds(10);
+
+    private TimeProvider Time { get; init; } = TimeProvider.System;
+
+    private TaskScheduler Scheduler { get; init; } = TaskScheduler.Default;
+
+    /// <summary>A loop that starts again after every failure, with pauses from 100 ms to 10 s.</summary>
+    /// <param name="log">Gets each failure, and the pause that follows it.</param>
+    public static SupervisedLoop Restarts(Action<Exception, TimeSpan> log) => new() { Log = log };
+
+    /// <summary>A loop that ends at its first failure, because its work cannot be repeated or skipped.</summary>
+    /// <param name="tellOwner">Gets the failure. It logs it or fails whatever waits for the loop.</param>
+    public static SupervisedLoop Ends(Action<Exception> tellOwner) => new() { IsFinal = _ => true, NotifyOwner = tellOwner };
+
+    /// <summary>Makes some failures end the loop. They are passed to the owner and are not logged.</summary>
+    public SupervisedLoop Unless(Func<Exception, bool> isFinal, Action<Exception> tellOwner) =>
+        this with { IsFinal = isFinal, NotifyOwner = tellOwner };
+
+    /// <summary>
+    /// Each pause doubles, up to the longest. After a run that lasted twice the longest pause, the pauses start again from the first.
+    /// </summary>
+    public SupervisedLoop WithBackoff(TimeSpan first, TimeSpan longest, TimeProvider? time = null) =>
+        this with { MinBackoff = first, MaxBackoff = longest, Time = time ?? TimeProvider.System };
+
+    /// <summary>Starts each run of an asynchronous body on this scheduler instead of the thread pool.</summary>
+    public SupervisedLoop On(TaskScheduler scheduler) => this with { Scheduler = scheduler };
+
+    /// <summary>Runs the loop on the thread pool.</summary>
+    /// <returns>Completes when the loop has ended.</returns>
+    public Task Start(Func<Task> body, CancellationToken stopping) => Task.Run(() => RunAsync(body, stopping), CancellationToken.None);
+
+    /// <summary>As <see cref="Start"/>, but the body runs on the caller's thread until it first waits.</summary>
+    public async Task RunAsync(Func<Task> body, CancellationToken stopping)
+    {
+        var pause = TimeSpan.Zero;
+        do
+        {
+            var startedAt = Time.GetTimestamp();
+            try
+            {
+                await StartOnScheduler(body).ConfigureAwait(false);
+                return;
+            }
+            catch (Exception e)
+            {
+                if (!TryPrepareRestart(e, startedAt, ref pause, stopping))
+                {
+                    return;
+                }
+            }
+
+            await Task.Delay(pause, Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        while (!stopping.IsCancellationRequested);
+    }
+
+    /// <summary>Runs a loop that blocks on a background thread of its own.</summary>
+    /// <returns>Completes when the loop has ended.</returns>
+    public Task StartThread(string name, Action body, CancellationToken stopping, ThreadPriority priority = ThreadPriority.Normal)
+    {
+        var loop = new Task(() => Run(body, stopping), TaskCreationOptions.RunContinuationsAsynchronously);
+        try
+        {
+            new Thread(() => loop.RunSynchronously(TaskScheduler.Default)) { IsBackground = true, Name = name, Priority = priority }.Start();
+            return loop;
+        }
+        catch (OutOfMemoryException noThread) when (!IsFinal(noThread))
+        {
+            Log!(noThread, MaxBackoff);
+            return StartLaterAsync();
+        }
+
+        async Task StartLaterAsync()
+        {
+            await Task.Delay(MaxBackoff, Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!stopping.IsCancellationRequested)
+            {
+                await StartThread(name, body, stopping, priority).ConfigureAwait(false);
+            }
+        }
+    }
+
+    private Task StartOnScheduler(Func<Task> body)
+    {
+        if (Scheduler == TaskScheduler.Default)
+        {
+            return body();
+        }
+
+        return Task.Factory.StartNew(body, CancellationToken.None, AsTaskRun, Scheduler).Unwrap();
+    }
+
+    private void Run(Action body, CancellationToken stopping)
+    {
+        var pause = TimeSpan.Zero;
+        do
+        {
+            var startedAt = Time.GetTimestamp();
+            try
+            {
+                body();
+                return;
+            }
+            catch (Exception e)
+            {
+                if (!TryPrepareRestart(e, startedAt, ref pause, stopping))
+                {
+                    return;
+                }
+            }
+
+            Task.Delay(pause, Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
+        }
+        while (!stopping.IsCancellationRequested);
+    }
+
+    /// <param name="pause">The last pause, zero before the first failure. Becomes the next one.</param>
+    private bool TryPrepareRestart(Exception error, long startedAt, ref TimeSpan pause, CancellationToken stopping)
+    {
+        if (stopping.IsCancellationRequested && error is OperationCanceledException or ObjectDisposedException)
+        {
+            return false;
+        }
+
+        if (IsFinal(error))
+        {
+            NotifyOwner!(error);
+            return false;
+        }
+
+        pause = ComputeNextPause(pause, startedAt);
+        try
+        {
+            Log!(error, pause);
+        }
+        catch (Exception)
+        {
+            // A full disk or a lack of memory can fail both the loop and its logging. The error cannot be reported, and the loop must survive.
+        }
+
+        return true;
+    }
+
+    private TimeSpan ComputeNextPause(TimeSpan lastPause, long startedAt)
+    {
+        var resetsBackoff = lastPause == TimeSpan.Zero || Time.GetElapsedTime(startedAt) > 2 * MaxBackoff;
+        if (resetsBackoff)
+        {
+            return MinBackoff;
+        }
+
+        var doubled = 2 * lastPause;
+        return doubled < MaxBackoff ? doubled : MaxBackoff;
+    }
+}

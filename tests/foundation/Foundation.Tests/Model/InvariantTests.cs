@@ -1,9 +1,0 @@
-using Milena.Model;
-
-namespace Milena.Foundation.Tests.Model;
-
-public sealed class InvariantTests
-{
-    [Fact]
-    public void Invariants_are_checked_in_test_projects() => Assert.True(Invariant.Enabled);
-}

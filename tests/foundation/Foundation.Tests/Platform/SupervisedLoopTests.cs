@@ -1,0 +1,144 @@
+using Microsoft.Extensions.Time.Testing;
+using Milena.Model;
+using Milena.Support;
+
+namespace Milena.Foundation.Tests.Platform;
+
+public sealed class SupervisedLoopTests
+{
+    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+
+    private readonly List<Exception> _logged = [];
+    private readonly List<Exception> _reported = [];
+    private readonly SkippingTime _time = new();
+    private int _runs;
+
+    public static TheoryData<string> Ways() => ["pool", "caller", "thread"];
+
+    private SupervisedLoop Restarts => SupervisedLoop.Restarts((error, _) => _logged.Add(error)).WithBackoff(Second, 5 * Second, _time);
+
+    [Theory]
+    [MemberData(nameof(Ways))]
+    public async Task A_loop_goes_on_with_growing_pauses_that_restart_after_a_long_run(string way)
+    {
+        await RunAsync(way, Restarts, () =>
+        {
+            _time.Advance(_runs == 6 ? 11 * Second : TimeSpan.Zero);
+            FailIf(_runs <= 7);
+        });
+
+        Assert.Equal([1, 2, 4, 5, 5, 1, 2], _time.Pauses.Select(pause => pause.TotalSeconds));
+        Assert.Equal((8, 7), (_runs, _logged.Count));
+    }
+
+    [Theory]
+    [MemberData(nameof(Ways))]
+    public async Task A_loop_that_ends_tells_its_owner_once(string way)
+    {
+        await RunAsync(way, SupervisedLoop.Ends(_reported.Add), () => FailIf(true));
+
+        Assert.IsType<IOException>(Assert.Single(_reported));
+        Assert.Equal(1, _runs);
+    }
+
+    [Theory]
+    [MemberData(nameof(Ways))]
+    public async Task A_cancellation_that_is_not_the_owners_is_a_failure_and_a_final_one_ends_the_loop(string way)
+    {
+        var loop = Restarts.Unless(error => error is IOException, _reported.Add);
+        await RunAsync(way, loop, () => throw (_runs == 1 ? new OperationCanceledException() : new IOException()));
+
+        Assert.IsType<OperationCanceledException>(Assert.Single(_logged));
+        Assert.IsType<IOException>(Assert.Single(_reported));
+    }
+
+    [Theory]
+    [MemberData(nameof(Ways))]
+    public async Task A_loop_that_is_stopped_before_it_starts_runs_once_and_has_not_failed(string way)
+    {
+        var stopped = new CancellationToken(canceled: true);
+        await RunAsync(way, Restarts, stopped.ThrowIfCancellationRequested, stopped);
+
+        Assert.Equal((1, 0), (_runs, _logged.Count));
+    }
+
+    [Theory]
+    [MemberData(nameof(Ways))]
+    public async Task Stopping_ends_a_pause(string way)
+    {
+        using var stopping = new CancellationTokenSource();
+        var failed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var loop = SupervisedLoop.Restarts((_, _) => failed.SetResult()).WithBackoff(TimeSpan.FromDays(1), TimeSpan.FromDays(1));
+        var running = RunAsync(way, loop, () => FailIf(true), stopping.Token);
+        await failed.Task.InTime();
+        await stopping.CancelAsync();
+        await running;
+
+        Assert.Equal(1, _runs);
+    }
+
+    [Theory]
+    [MemberData(nameof(Ways))]
+    public async Task A_loop_outlives_its_log(string way)
+    {
+        await RunAsync(way, SupervisedLoop.Restarts((_, _) => throw new IOException()).WithBackoff(Second, Second, _time), () => FailIf(_runs < 3));
+
+        Assert.Equal(3, _runs);
+    }
+
+    [Fact]
+    public async Task A_blocking_loop_keeps_its_own_thread_across_failures()
+    {
+        var threads = new HashSet<(string? Name, int Id)>();
+        await RunAsync("thread", Restarts, () =>
+        {
+            threads.Add((Thread.CurrentThread.Name, Environment.CurrentManagedThreadId));
+            FailIf(_runs < 3);
+        });
+
+        Assert.Equal("milena.test", Assert.Single(threads).Name);
+    }
+
+    private static void FailIf(bool fails)
+    {
+        if (fails)
+        {
+            throw new IOException();
+        }
+    }
+
+    private Task RunAsync(string way, SupervisedLoop loop, Action body, CancellationToken stopping = default)
+    {
+        var running = way switch
+        {
+            "pool" => loop.Start(CountAsync, stopping),
+            "caller" => loop.RunAsync(CountAsync, stopping),
+            _ => loop.StartThread("milena.test", Count, stopping),
+        };
+        return running.InTime();
+
+        void Count()
+        {
+            _runs++;
+            body();
+        }
+
+        async Task CountAsync()
+        {
+            await Task.Yield();
+            Count();
+        }
+    }
+
+    /// <summary>Notes each pause, and ends it at once.</summary>
+    private sealed class SkippingTime : FakeTimeProvider
+    {
+        public List<TimeSpan> Pauses { get; } = [];
+
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)
+        {
+            Pauses.Add(dueTime);
+            return System.CreateTimer(callback, state, TimeSpan.Zero, period);
+        }
+    }
+}
