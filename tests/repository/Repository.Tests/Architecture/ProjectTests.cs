@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using System.Xml.Linq;
 using Milena.Support;
 
 namespace Milena.Repository.Tests.Architecture;
@@ -87,6 +88,15 @@ public sealed partial class ProjectTests
                     && $"{ofFolder}.".StartsWith($"{declared}.", StringComparison.Ordinal),
                 $"{file} is of namespace {declared}, not {ofFolder}.");
         });
+    }
+
+    /// <remarks>The SDK includes a project's own files. A linked file is a dependency that the table does not show.</remarks>
+    [Theory]
+    [MemberData(nameof(Projects))]
+    public void A_project_links_no_file_of_another(string name)
+    {
+        var project = XDocument.Load(SourceProject.Named(name).Project);
+        Assert.Empty(project.Descendants("Compile").Attributes("Include"));
     }
 
     [Fact]

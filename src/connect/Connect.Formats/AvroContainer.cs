@@ -8,7 +8,7 @@ using Milena.Connect.Api;
 using Snappier;
 using ZstdSharp;
 
-namespace Milena.Connectors.Files;
+namespace Milena.Connect.Formats;
 
 /// <summary>Reads the header and the blocks of an Avro object container file.</summary>
 /// <remarks>

@@ -1,6 +1,6 @@
 using Milena.Connect.Api;
 
-namespace Milena.Connect.Runtime;
+namespace Milena.Connect.Common;
 
 /// <summary>The schemas of values that come without one.</summary>
 internal static class PlainSchemas

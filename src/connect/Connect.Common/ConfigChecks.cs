@@ -1,7 +1,7 @@
 using System.Globalization;
 using Milena.Connect.Api;
 
-namespace Milena.Connectors;
+namespace Milena.Connect.Common;
 
 /// <summary>Checks of the built-in connectors' settings.</summary>
 internal static class ConfigChecks

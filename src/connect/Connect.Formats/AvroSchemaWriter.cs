@@ -2,7 +2,7 @@ using System.Text.Json;
 using Milena.Connect.Api;
 using Milena.Schemas;
 
-namespace Milena.Connect.Runtime;
+namespace Milena.Connect.Formats;
 
 /// <summary>Writes a Connect schema as an Avro schema, with the names that Confluent's converter uses. An instance writes one schema.</summary>
 /// <remarks>

@@ -1,9 +1,8 @@
 using System.Security.Authentication;
-using Microsoft.Data.SqlClient;
 
-namespace Milena.Connectors.Jdbc;
+namespace Milena.Connect.Common;
 
-/// <summary>Classifies the errors of SQL Server's driver. The SQL Server CDC connector compiles this file too.</summary>
+/// <summary>Classifies SQL Server's errors by their numbers, for the JDBC and CDC connectors.</summary>
 internal static class SqlServerErrors
 {
     public const int InvalidObjectName = 208;
@@ -12,7 +11,7 @@ internal static class SqlServerErrors
     public const string Needs = "Install libicu, and start the program with the variable DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=false.";
 
     /// <summary>From this severity on, the connection is gone. On Linux, the driver has no reliable numbers for failures of the network.</summary>
-    private const int Fatal = 20;
+    private const int FatalSeverity = 20;
 
     private static readonly HashSet<int> TransientErrors =
     [
@@ -28,7 +27,7 @@ internal static class SqlServerErrors
         652, 701, 802, 1101, 1105, 3906, 3908, 8645, 8651, 9002, 40544,
     ];
 
-    private static readonly HashSet<int> Data =
+    private static readonly HashSet<int> DataErrors =
     [
         // A value cannot be converted, or is out of range.
         206, 220, 232, 235, 241, 242, 244, 245, 248, 257, 293, 295, 296, 298, 8023, 8114, 8115, 8134, 8169, 13609,
@@ -39,11 +38,9 @@ internal static class SqlServerErrors
     ];
 
     /// <summary>Whether the values of a row are the cause. The numbers from 9400 are those of the XML parser.</summary>
-    public static bool IsDataError(Exception error) =>
-        error is SqlException failure && (Data.Contains(failure.Number) || failure.Number is >= 9400 and <= 9465);
+    public static bool IsDataError(int number) => DataErrors.Contains(number) || number is >= 9400 and <= 9465;
 
     /// <summary>Whether another try may work. A certificate that is not trusted stays so.</summary>
-    public static bool IsTransient(Exception error) =>
-        error is SqlException { InnerException: not AuthenticationException } failure
-        && (failure.Class >= Fatal || TransientErrors.Contains(failure.Number));
+    public static bool IsTransient(int number, byte severity, Exception? cause) =>
+        cause is not AuthenticationException && (severity >= FatalSeverity || TransientErrors.Contains(number));
 }
