@@ -40,17 +40,12 @@ public abstract record BucketSettings
     [EditorBrowsable(EditorBrowsableState.Never)]
     public TimeSpan? AttemptPatience { get => AttemptTimeout; init => AttemptTimeout = value; }
 
-    internal HttpClient CreateHttpClient() =>
-        new(new SocketsHttpHandler
+    internal HttpClient CreateHttpClient() => HttpClientFactory.CreateClient(
+        new HttpHandlerOptions
         {
             ConnectTimeout = Deadline.ToConnect,
-            AllowAutoRedirect = false,
-            UseCookies = false,
-            // New connections follow changes of the store's addresses.
-            PooledConnectionLifetime = TimeSpan.FromMinutes(5),
+            KeepsCookies = false,
             Proxy = Proxy is null ? null : new WebProxy(Proxy) { Credentials = ProxyLogin },
-        })
-        {
-            Timeout = AttemptTimeout ?? Timeout.InfiniteTimeSpan
-        };
+        },
+        new HttpClientOptions { Timeout = AttemptTimeout ?? Timeout.InfiniteTimeSpan });
 }

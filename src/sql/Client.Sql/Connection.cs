@@ -53,10 +53,16 @@ internal sealed class Connection(HttpClient http, bool isOwned) : IDisposable
     {
         var address = AddressOf(server);
         var user = Uri.TryCreate(server, UriKind.Absolute, out var whole) ? Uri.UnescapeDataString(whole.UserInfo) : "";
-        var credentials = user.Length > 0 ? new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(user))) : null;
-        // Do not drain responses: the connection of an abandoned query is closed at once, instead of reading all its rows.
-        var handler = new SocketsHttpHandler { MaxResponseDrainSize = 0, PooledConnectionLifetime = TimeSpan.FromMinutes(5) };
-        return new HttpClient(handler) { BaseAddress = address, DefaultRequestHeaders = { Authorization = credentials } };
+        var client = HttpClientFactory.CreateClient(
+            new HttpHandlerOptions { FollowsRedirects = true, DrainsAbandonedResponses = false },
+            new HttpClientOptions { BaseAddress = address });
+        if (user.Length > 0)
+        {
+            var encoded = Convert.ToBase64String(Encoding.UTF8.GetBytes(user));
+            client.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", encoded);
+        }
+
+        return client;
     }
 
     public void Dispose()

@@ -15,14 +15,12 @@ public sealed class BasicLoginHandler : DelegatingHandler
     public BasicLoginHandler(string? login, X509Certificate2Collection? trusted)
     {
         _login = login is null ? null : new("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(login)));
-        // Close the connection of an abandoned query at once, instead of reading its remaining rows.
-        InnerHandler = new SocketsHttpHandler
+        var chainPolicy = trusted is null ? null : PeerCertificate.PolicyFor(trusted);
+        InnerHandler = HttpClientFactory.CreateHandler(new HttpHandlerOptions
         {
-            AllowAutoRedirect = false,
-            MaxResponseDrainSize = 0,
-            PooledConnectionLifetime = TimeSpan.FromMinutes(5),
-            SslOptions = { CertificateChainPolicy = trusted is null ? null : PeerCertificate.PolicyFor(trusted) },
-        };
+            DrainsAbandonedResponses = false,
+            Tls = new() { CertificateChainPolicy = chainPolicy },
+        });
     }
 
     protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)

@@ -37,7 +37,9 @@ internal sealed class LoginMechanisms(
     /// <summary>The prefix of login module options that define a user. The option's value is the password.</summary>
     private const string UserPrefix = "user_";
 
-    private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(10), MaxResponseContentBufferSize = 1 << 20 };
+    private static readonly HttpClient Http = HttpClientFactory.CreateClient(
+        HttpHandlerOptions.RuntimeDefaults,
+        new HttpClientOptions { Timeout = TimeSpan.FromSeconds(10), MaxResponseBytes = 1 << 20 });
 
     /// <summary>How brokers log in to each other by PLAIN; null where they do so otherwise.</summary>
     public BrokerLogin? Brokers { get; init; }

@@ -153,7 +153,10 @@ public sealed class NodeHttp
     /// <summary>
     /// Creates the handler for requests to other nodes' HTTP services. Their certificates must be trusted by <c>ssl.truststore.location</c>.
     /// </summary>
-    public HttpMessageHandler PeerHandler() => _tls is null ? new SocketsHttpHandler { AllowAutoRedirect = false } : new RenewedHandler(_tls);
+    public HttpMessageHandler PeerHandler() => _tls is null ? CreatePeerHandler(tls: null) : new RenewedHandler(_tls);
+
+    private static HttpMessageHandler CreatePeerHandler(SslClientAuthenticationOptions? tls) =>
+        HttpClientFactory.CreateHandler(new HttpHandlerOptions { ConnectionLifetime = Timeout.InfiniteTimeSpan, Tls = tls });
 
     /// <summary>The most specific value wins: the mechanism's, the listener's, the broker's, the default.</summary>
     private static string? FindListenerSetting(NodeConfiguration configuration, string name, string? mechanism)
@@ -211,9 +214,11 @@ public sealed class NodeHttp
             {
                 var certificates = tls.Certificates;
                 Identity = certificates.Identity;
-                var handler = new SocketsHttpHandler { AllowAutoRedirect = false };
-                handler.SslOptions.CertificateChainPolicy = PeerCertificate.PolicyFor(certificates.Trusted);
-                handler.SslOptions.ClientCertificateContext = Identity;
+                var handler = CreatePeerHandler(new SslClientAuthenticationOptions
+                {
+                    CertificateChainPolicy = PeerCertificate.PolicyFor(certificates.Trusted),
+                    ClientCertificateContext = Identity,
+                });
                 Invoker = new HttpMessageInvoker(handler);
             }
 
@@ -232,23 +237,11 @@ public sealed class NodeHttp
         {
             _logins = logins;
             _authorization = logins?.Issue(user);
-            // Close the connection instead of draining rows that are no longer wanted, as the SQL client does.
-            var inner = new SocketsHttpHandler
+            InnerHandler = HttpClientFactory.CreateHandler(new HttpHandlerOptions
             {
-                AllowAutoRedirect = false,
-                MaxResponseDrainSize = 0,
-                PooledConnectionLifetime = TimeSpan.FromMinutes(5)
-            };
-            if (tls is not null)
-            {
-                inner.SslOptions.LocalCertificateSelectionCallback = (_, _, _, _, _) => tls.Certificates.Identity!.TargetCertificate;
-                // Accept exactly this node's certificate, whatever names it has: the address belongs to this node.
-                inner.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) =>
-                    shown is not null
-                        && shown.GetRawCertData().AsSpan().SequenceEqual(tls.Certificates.Identity!.TargetCertificate.RawDataMemory.Span);
-            }
-
-            InnerHandler = inner;
+                DrainsAbandonedResponses = false,
+                Tls = tls is null ? null : PinOwnCertificate(tls),
+            });
         }
 
         protected override Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
@@ -270,5 +263,14 @@ public sealed class NodeHttp
 
             base.Dispose(disposing);
         }
+
+        /// <summary>Accepts exactly this node's certificate, whatever names it has: the address belongs to this node.</summary>
+        private static SslClientAuthenticationOptions PinOwnCertificate(ServerTls tls) => new()
+        {
+            LocalCertificateSelectionCallback = (_, _, _, _, _) => tls.Certificates.Identity!.TargetCertificate,
+            RemoteCertificateValidationCallback = (_, presented, _, _) =>
+                presented is not null
+                && presented.GetRawCertData().AsSpan().SequenceEqual(tls.Certificates.Identity!.TargetCertificate.RawDataMemory.Span),
+        };
     }
 }

@@ -24,14 +24,15 @@ internal sealed partial class ClickHouseServer : IDisposable
 
     public ClickHouseServer(ConfigValues config)
     {
-        var isSecure = config.GetBoolean(ClickHouseSinkConnector.Ssl);
+        var scheme = config.GetBoolean(ClickHouseSinkConnector.Ssl) ? "https" : "http";
         Database = config.GetString(ClickHouseSinkConnector.Database);
-        _http = new HttpClient
+        var host = config.GetString(ClickHouseSinkConnector.Host);
+        var port = config.GetInt(ClickHouseSinkConnector.Port);
+        _http = HttpClientFactory.CreateClient(HttpHandlerOptions.RuntimeDefaults, new HttpClientOptions
         {
-            BaseAddress = new UriBuilder(
-                isSecure ? "https" : "http", config.GetString(ClickHouseSinkConnector.Host), config.GetInt(ClickHouseSinkConnector.Port)).Uri,
+            BaseAddress = new UriBuilder(scheme, host, port).Uri,
             Timeout = TimeSpan.FromSeconds(config.GetInt(ClickHouseSinkConnector.Timeout)),
-        };
+        });
         _http.DefaultRequestHeaders.TryAddWithoutValidation("X-ClickHouse-User", config.GetString(ClickHouseSinkConnector.User));
         if (config.Find(ClickHouseSinkConnector.Secret) is { Length: > 0 } password)
         {

@@ -33,12 +33,11 @@ internal sealed class RegistryConnection : IDisposable
             throw new FormatException("There is no URL of a schema registry, such as http://localhost:8081.");
         }
 
-        _http = new HttpClient(
-            options.Handler ?? new SocketsHttpHandler { PooledConnectionLifetime = TimeSpan.FromMinutes(5) }, disposeHandler: options.Handler is null)
-        {
-            Timeout = Timeout.InfiniteTimeSpan,
-            MaxResponseContentBufferSize = MaxResponseBytes,
-        };
+        var handler = options.Handler ?? HttpClientFactory.CreateHandler(new HttpHandlerOptions { FollowsRedirects = true });
+        _http = HttpClientFactory.CreateClient(
+            handler,
+            new HttpClientOptions { Timeout = Timeout.InfiniteTimeSpan, MaxResponseBytes = MaxResponseBytes },
+            disposeHandler: options.Handler is null);
     }
 
     /// <param name="path">The URL-encoded path and query.</param>

@@ -9,7 +9,9 @@ namespace Milena.Wire;
 /// </summary>
 internal sealed class TokenEndpoint(Uri address, string id, string secret, string? scope)
 {
-    private static readonly HttpClient Http = new() { Timeout = TimeSpan.FromSeconds(30), MaxResponseContentBufferSize = 1 << 20 };
+    private static readonly HttpClient Http = HttpClientFactory.CreateClient(
+        HttpHandlerOptions.RuntimeDefaults,
+        new HttpClientOptions { Timeout = TimeSpan.FromSeconds(30), MaxResponseBytes = 1 << 20 });
 
     /// <param name="login">The options in <c>sasl.jaas.config</c>, where Kafka had the id and the secret before version 4.1.</param>
     /// <exception cref="FormatException">A setting is missing.</exception>

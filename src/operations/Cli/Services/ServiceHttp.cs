@@ -18,15 +18,20 @@ internal static class ServiceHttp
     public static HttpClient Open(Uri address, ClientSettings settings)
     {
         var login = settings.Services;
-        return new HttpClient(HandlerOf(settings, hasTls: address.Scheme == Uri.UriSchemeHttps))
+        var handler = HandlerOf(settings, hasTls: address.Scheme == Uri.UriSchemeHttps);
+        var http = HttpClientFactory.CreateClient(handler, new HttpClientOptions());
+        var basicLogin = address.UserInfo.Length > 0 ? Uri.UnescapeDataString(address.UserInfo) : login.BasicAuth;
+        if (basicLogin is not null)
         {
-            DefaultRequestHeaders =
-            {
-                Authorization = (address.UserInfo.Length > 0 ? Uri.UnescapeDataString(address.UserInfo) : login.BasicAuth) is { } user
-                    ? new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(user)))
-                    : login.BearerToken is { } token ? new AuthenticationHeaderValue("Bearer", token) : null,
-            },
-        };
+            var encoded = Convert.ToBase64String(Encoding.UTF8.GetBytes(basicLogin));
+            http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Basic", encoded);
+        }
+        else if (login.BearerToken is { } token)
+        {
+            http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue("Bearer", token);
+        }
+
+        return http;
     }
 
     /// <summary>For a client that logs in by itself.</summary>
@@ -50,30 +55,12 @@ internal static class ServiceHttp
 
         public Handler(CertificateStores? stores)
         {
-            // Close the connection of an abandoned query at once, instead of reading its remaining rows.
-            var inner = new SocketsHttpHandler { MaxResponseDrainSize = 0, PooledConnectionLifetime = TimeSpan.FromMinutes(5) };
-            if (stores is not null)
+            InnerHandler = HttpClientFactory.CreateHandler(new HttpHandlerOptions
             {
-                var options = stores.Options;
-                var certificates = stores.Current;
-                inner.SslOptions = new SslClientAuthenticationOptions
-                {
-                    ClientCertificateContext = certificates.Identity,
-                    EnabledSslProtocols = options.Protocols,
-                    CipherSuitesPolicy = ClientTls.SuitesOf(options),
-                    // Without configured trusted certificates, use the system's, as a browser does.
-                    CertificateChainPolicy = certificates.Trusted is null ? null : PeerCertificate.PolicyFor(certificates.Trusted),
-                    RemoteCertificateValidationCallback = (connection, certificate, chain, errors) =>
-                        (_certificateError = ExplainRejection(
-                            certificate as X509Certificate2,
-                            chain,
-                            errors,
-                            certificates.Trusted,
-                            options.CheckHostName ? ((SslStream)connection).TargetHostName : null)) is null,
-                };
-            }
-
-            InnerHandler = inner;
+                FollowsRedirects = true,
+                DrainsAbandonedResponses = false,
+                Tls = stores is null ? null : CreateTlsOptions(stores),
+            });
         }
 
         protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
@@ -96,6 +83,29 @@ internal static class ServiceHttp
             {
                 throw new HttpRequestException(
                     e.HttpRequestError, "it ends the connection without a response. If it has TLS, its address begins with https://.", e);
+            }
+        }
+
+        private SslClientAuthenticationOptions CreateTlsOptions(CertificateStores stores)
+        {
+            var options = stores.Options;
+            var certificates = stores.Current;
+            return new SslClientAuthenticationOptions
+            {
+                ClientCertificateContext = certificates.Identity,
+                EnabledSslProtocols = options.Protocols,
+                CipherSuitesPolicy = ClientTls.SuitesOf(options),
+                // Without configured trusted certificates, use the system's, as a browser does.
+                CertificateChainPolicy = certificates.Trusted is null ? null : PeerCertificate.PolicyFor(certificates.Trusted),
+                RemoteCertificateValidationCallback = ValidateServer,
+            };
+
+            bool ValidateServer(object connection, X509Certificate? certificate, X509Chain? chain, SslPolicyErrors errors)
+            {
+                var host = options.CheckHostName ? ((SslStream)connection).TargetHostName : null;
+                var rejection = ExplainRejection(certificate as X509Certificate2, chain, errors, certificates.Trusted, host);
+                _certificateError = rejection;
+                return rejection is null;
             }
         }
 

@@ -16,12 +16,10 @@ public static class SourceService
     public static HttpClient Open(MirrorSettings settings, string url)
     {
         var address = new Uri(url);
-        var http = new HttpClient(new Handler(settings))
-        {
-            BaseAddress = new Uri(
-                address.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped).TrimEnd('/') + "/"),
-            Timeout = ResponseTimeout,
-        };
+        var withoutLogin = address.GetComponents(UriComponents.SchemeAndServer | UriComponents.Path, UriFormat.UriEscaped);
+        var http = HttpClientFactory.CreateClient(
+            new Handler(settings),
+            new HttpClientOptions { BaseAddress = new Uri(withoutLogin.TrimEnd('/') + "/"), Timeout = ResponseTimeout });
         if (address.UserInfo.Length > 0)
         {
             http.DefaultRequestHeaders.Authorization =
@@ -54,18 +52,17 @@ public static class SourceService
             try
             {
                 var certificates = settings.Security.Tls is { } tls ? new CertificateStores(tls, TimeProvider.System).Current : null;
-                return new HttpMessageInvoker(new SocketsHttpHandler
+                var handler = HttpClientFactory.CreateHandler(new HttpHandlerOptions
                 {
-                    AllowAutoRedirect = false,
-                    AutomaticDecompression = DecompressionMethods.GZip,
+                    Decompression = DecompressionMethods.GZip,
                     ConnectTimeout = ConnectTimeout,
-                    PooledConnectionLifetime = TimeSpan.FromMinutes(5),
-                    SslOptions =
+                    Tls = new()
                     {
                         CertificateChainPolicy = certificates?.Trusted is { } trusted ? PeerCertificate.PolicyFor(trusted) : null,
                         ClientCertificateContext = certificates?.Identity,
                     },
                 });
+                return new HttpMessageInvoker(handler);
             }
             catch (FormatException e)
             {

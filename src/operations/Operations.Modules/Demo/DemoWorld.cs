@@ -72,7 +72,8 @@ internal sealed class DemoWorld : IAsyncDisposable
 
     private async Task CreateSampleDataAsync(CancellationToken cancellation)
     {
-        using var http = new HttpClient { Timeout = Timeout };
+        using var http = HttpClientFactory.CreateClient(
+            HttpHandlerOptions.RuntimeDefaults, new HttpClientOptions { Timeout = Timeout });
         foreach (var topic in DemoData.Sources.Values.Select(config => config["kafka.topic"]))
         {
             await CreateTopicAsync(topic, cancellation);

@@ -32,7 +32,15 @@ public sealed class MirrorsModule : NodeModule
     ];
 
     /// <returns>A client of this node's Connect worker, with the rights of mirrors. Null while there is no worker.</returns>
-    private static HttpClient? OpenWorker(NodeContext node) => node.EndpointOf(ConnectModule.Port.Key)?.Address is { } address
-        ? new HttpClient(node.Http.HandlerFor(MirrorAuthorizer.ServiceName) ?? new SocketsHttpHandler()) { BaseAddress = address }
-        : null;
+    private static HttpClient? OpenWorker(NodeContext node)
+    {
+        if (node.EndpointOf(ConnectModule.Port.Key)?.Address is not { } address)
+        {
+            return null;
+        }
+
+        var handler = node.Http.HandlerFor(MirrorAuthorizer.ServiceName)
+            ?? HttpClientFactory.CreateHandler(HttpHandlerOptions.RuntimeDefaults);
+        return HttpClientFactory.CreateClient(handler, new HttpClientOptions { BaseAddress = address });
+    }
 }

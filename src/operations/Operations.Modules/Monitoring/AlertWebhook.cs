@@ -8,10 +8,9 @@ namespace Milena.Operations.Modules.Monitoring;
 internal sealed class AlertWebhook(Uri address, string clusterId, int nodeId, TimeSpan? timeout = null) : IDisposable
 {
     /// <summary>Redirects are not followed, because they would turn the request into one without a body.</summary>
-    private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false, PooledConnectionLifetime = TimeSpan.FromMinutes(5) })
-    {
-        Timeout = timeout ?? TimeSpan.FromSeconds(10)
-    };
+    private readonly HttpClient _http = HttpClientFactory.CreateClient(
+        new HttpHandlerOptions { FollowsRedirects = false },
+        new HttpClientOptions { Timeout = timeout ?? TimeSpan.FromSeconds(10) });
 
     /// <exception cref="HttpRequestException">The receiver is not reached, or, where there is a status, refuses.</exception>
     /// <exception cref="TaskCanceledException">It does not respond in time.</exception>

@@ -42,7 +42,8 @@ internal sealed class WorkService : INodeService
 
     private HttpMessageHandler CreateHandler()
     {
-        var handler = _node.Http.HandlerFor(MetricsClient.Service) ?? new SocketsHttpHandler();
+        var handler = _node.Http.HandlerFor(MetricsClient.Service)
+            ?? HttpClientFactory.CreateHandler(HttpHandlerOptions.RuntimeDefaults);
         _disposeHandler = handler.Dispose;
         return handler;
     }

@@ -38,7 +38,8 @@ public sealed class WorkReader(Func<Uri?> connect, Func<Uri?> sql, Func<HttpMess
             return new([]);
         }
 
-        using var http = new HttpClient(handler(), disposeHandler: false) { BaseAddress = service };
+        using var http = HttpClientFactory.CreateClient(
+            handler(), new HttpClientOptions { BaseAddress = service }, disposeHandler: false);
         using var within = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         within.CancelAfter(Timeout);
         try

@@ -8,12 +8,9 @@ namespace Milena.Operations.Oidc;
 public sealed class OidcClient(string issuer, string clientId, string? secret)
 {
     /// <summary>A redirect would repeat the secrets of a request at another address.</summary>
-    private static readonly HttpClient Http =
-        new(new SocketsHttpHandler { AllowAutoRedirect = false, UseCookies = false, PooledConnectionLifetime = TimeSpan.FromMinutes(5) })
-        {
-            Timeout = ResponseTimeout.FromSeconds(10),
-            MaxResponseContentBufferSize = 1 << 20,
-        };
+    private static readonly HttpClient Http = HttpClientFactory.CreateClient(
+        new HttpHandlerOptions { FollowsRedirects = false, KeepsCookies = false },
+        new HttpClientOptions { Timeout = ResponseTimeout.FromSeconds(10), MaxResponseBytes = 1 << 20 });
 
     private volatile OidcResponse? _discovery;
 

@@ -15,7 +15,8 @@ internal sealed class UserClusterSession : IAsyncDisposable
     /// <param name="ownsClient">Whether this view disposes the client.</param>
     public UserClusterSession(ClusterClients clients, bool ownsClient)
     {
-        var handler = clients.Handler ?? new SocketsHttpHandler { MaxResponseDrainSize = 0 };
+        var handler = clients.Handler
+            ?? HttpClientFactory.CreateHandler(HttpHandlerOptions.RuntimeDefaults with { DrainsAbandonedResponses = false });
         if (clients.IsReadOnly)
         {
             handler = new ReadOnlyHandler(handler);
@@ -29,7 +30,7 @@ internal sealed class UserClusterSession : IAsyncDisposable
         Clients = clients with { Handler = handler };
         History = new ClusterHistory(clients.Client.Admin);
         _ownsClient = ownsClient;
-        _http = new(() => new HttpClient(Clients.Handler) { Timeout = TimeSpan.FromMinutes(1) });
+        _http = new(() => HttpClientFactory.CreateClient(handler, new HttpClientOptions { Timeout = TimeSpan.FromMinutes(1) }));
         var facts = new FactsReader(clients.Client, security: null, new WorkReader(() => clients.Connect, () => clients.Sql, () => Clients.Handler));
         _monitor = new ClusterMonitor(
             cancellation => facts.ReadAsync(machine: null, cancellation),
@@ -49,8 +50,16 @@ internal sealed class UserClusterSession : IAsyncDisposable
 
     /// <returns>Null where the node serves no SQL.</returns>
     /// <remarks>Its HttpClient needs no disposal, because this view owns and disposes the handler.</remarks>
-    public SqlClient? OpenSql() =>
-        Clients.Sql is { } address ? new SqlClient(new HttpClient(Clients.Handler!, disposeHandler: false) { BaseAddress = address }) : null;
+    public SqlClient? OpenSql()
+    {
+        if (Clients.Sql is not { } address)
+        {
+            return null;
+        }
+
+        var options = new HttpClientOptions { BaseAddress = address };
+        return new SqlClient(HttpClientFactory.CreateClient(Clients.Handler!, options, disposeHandler: false));
+    }
 
     /// <inheritdoc cref="ClusterMonitor.GetHealthAsync"/>
     public Task<HealthReport> GetHealthAsync(TimeSpan timeout, CancellationToken cancellation) =>

@@ -29,11 +29,9 @@ internal sealed class ConnectWorker : IConnectWorker, IDisposable
         var host = address.Host is "0.0.0.0" or "[::]" ? "127.0.0.1" : address.Host;
         var withoutLogin = new UriBuilder(address) { UserName = "", Password = "", Host = host }.Uri;
         _address = new Uri(withoutLogin.AbsoluteUri.TrimEnd('/') + "/");
-        _http = new HttpClient(handler ?? new SocketsHttpHandler())
-        {
-            Timeout = timeout ?? TimeSpan.FromSeconds(5),
-            MaxResponseContentBufferSize = MaxResponseBytes
-        };
+        _http = HttpClientFactory.CreateClient(
+            handler ?? HttpClientFactory.CreateHandler(HttpHandlerOptions.RuntimeDefaults),
+            new HttpClientOptions { Timeout = timeout ?? TimeSpan.FromSeconds(5), MaxResponseBytes = MaxResponseBytes });
         if (address.UserInfo.Length > 0)
         {
             _http.DefaultRequestHeaders.Authorization = new AuthenticationHeaderValue(

@@ -37,11 +37,10 @@ internal sealed class PeerNodes(MilenaClient client, string self, SqlOptions opt
 
     private const int MaxResponseBytes = 1 << 20;
 
-    private readonly HttpClient _http = new(options.NodesHandler?.Invoke() ?? new SocketsHttpHandler { AllowAutoRedirect = false })
-    {
-        Timeout = options.NodeRequestTimeout,
-        MaxResponseContentBufferSize = MaxResponseBytes
-    };
+    private readonly HttpClient _http = HttpClientFactory.CreateClient(
+        options.NodesHandler?.Invoke()
+            ?? HttpClientFactory.CreateHandler(new HttpHandlerOptions { ConnectionLifetime = Timeout.InfiniteTimeSpan }),
+        new HttpClientOptions { Timeout = options.NodeRequestTimeout, MaxResponseBytes = MaxResponseBytes });
 
     /// <summary>The secret of each node that requires one, by address.</summary>
     private readonly ConcurrentDictionary<string, string> _secrets = new();

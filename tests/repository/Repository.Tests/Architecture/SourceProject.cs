@@ -24,6 +24,10 @@ public sealed record SourceProject(string Name, IReadOnlyList<string> MayDependO
 
     public string Namespace => $"Milena.{Name}";
 
+    public string AssemblyName => Name == "Node" ? "milena" : Namespace;
+
+    public string AssemblyFile => Path.Combine(Folder, "bin", Checkout.Configuration, "net10.0", $"{AssemblyName}.dll");
+
     public IEnumerable<string> Sources => Directory.EnumerateFiles(Folder, "*.cs", SearchOption.AllDirectories)
         .Where(file => Path.GetRelativePath(Folder, file).Split(Path.DirectorySeparatorChar)[0] is not ("bin" or "obj"));
 
@@ -37,8 +41,7 @@ public sealed record SourceProject(string Name, IReadOnlyList<string> MayDependO
     {
         get
         {
-            var file = $"{(Name == "Node" ? "milena" : Namespace)}.dll";
-            using var assembly = new PEReader(File.OpenRead(Path.Combine(Folder, "bin", Checkout.Configuration, "net10.0", file)));
+            using var assembly = new PEReader(File.OpenRead(AssemblyFile));
             var metadata = assembly.GetMetadataReader();
             var used = metadata.AssemblyReferences.Select(reference => metadata.GetString(metadata.GetAssemblyReference(reference).Name)).ToHashSet();
             return [.. All.Where(project => used.Contains(project.Namespace)).Select(project => project.Name)];

@@ -39,32 +39,18 @@ internal sealed class SearchServer : IDisposable
         _compresses = config.GetBoolean(SinkKeys.Compression);
         _retries = config.GetInt(SinkKeys.Retries);
         _backoff = config.GetMs(SinkKeys.Backoff);
-        var handler = new SocketsHttpHandler
+        var handlerOptions = new HttpHandlerOptions
         {
-            ConnectTimeout = ToTimeout(config.GetInt(SinkKeys.ConnectTimeout), 0),
-            PooledConnectionIdleTimeout = ToTimeout(config.GetInt(SinkKeys.IdleTime), -1),
-            AutomaticDecompression = _compresses ? DecompressionMethods.GZip : DecompressionMethods.None,
-            AllowAutoRedirect = false,
-            UseProxy = false,
+            ConnectTimeout = ToTimeout(config.GetInt(SinkKeys.ConnectTimeout), forever: 0),
+            IdleTimeout = ToTimeout(config.GetInt(SinkKeys.IdleTime), forever: -1),
+            ConnectionLifetime = Timeout.InfiniteTimeSpan,
+            Decompression = _compresses ? DecompressionMethods.GZip : DecompressionMethods.None,
+            Proxy = CreateProxy(config),
+            UsesSystemProxy = false,
+            Tls = TlsOf(config),
         };
-        if (config.GetString(SinkKeys.ProxyHost) is { Length: > 0 } proxy)
-        {
-            handler.UseProxy = true;
-            handler.Proxy = new WebProxy(proxy, config.GetInt(SinkKeys.ProxyPort))
-            {
-                Credentials = config.GetString(SinkKeys.ProxyUser) is { Length: > 0 } name
-                    ? new NetworkCredential(name, config.GetString(SinkKeys.ProxySecret))
-                    : null,
-            };
-        }
-
-        if (TlsOf(config) is { } tls)
-        {
-            handler.SslOptions = tls;
-        }
-
-        _responseTimeout = ToTimeout(config.GetInt(SinkKeys.ReadTimeout), 0);
-        _http = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
+        _responseTimeout = ToTimeout(config.GetInt(SinkKeys.ReadTimeout), forever: 0);
+        _http = HttpClientFactory.CreateClient(handlerOptions, new HttpClientOptions { Timeout = Timeout.InfiniteTimeSpan });
         if (config.Find(SinkKeys.User) is { Length: > 0 } user)
         {
             _http.DefaultRequestHeaders.Authorization =
@@ -165,6 +151,22 @@ internal sealed class SearchServer : IDisposable
     }
 
     public void Dispose() => _http.Dispose();
+
+    private static WebProxy? CreateProxy(ConfigValues config)
+    {
+        if (config.GetString(SinkKeys.ProxyHost) is not { Length: > 0 } host)
+        {
+            return null;
+        }
+
+        var proxy = new WebProxy(host, config.GetInt(SinkKeys.ProxyPort));
+        if (config.GetString(SinkKeys.ProxyUser) is { Length: > 0 } user)
+        {
+            proxy.Credentials = new NetworkCredential(user, config.GetString(SinkKeys.ProxySecret));
+        }
+
+        return proxy;
+    }
 
     private string FormatAddress(int index) => _urls[index].ToString().TrimEnd('/');
 

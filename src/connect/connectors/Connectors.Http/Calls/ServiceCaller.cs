@@ -1,6 +1,4 @@
 using System.Net;
-using System.Net.Security;
-using System.Text;
 
 namespace Milena.Connectors.Http;
 
@@ -37,23 +35,18 @@ internal sealed class ServiceCaller : IDisposable
     {
         _options = options;
         _authorization = authorization;
-        var handler = new SocketsHttpHandler
+        var handlerOptions = new HttpHandlerOptions
         {
-            AllowAutoRedirect = false,
-            AutomaticDecompression = DecompressionMethods.All,
+            Decompression = DecompressionMethods.All,
             ConnectTimeout = options.ConnectTimeout,
-            PooledConnectionLifetime = options.ConnectionTtl,
+            ConnectionLifetime = options.ConnectionTtl,
             Proxy = options.Proxy,
-            RequestHeaderEncodingSelector = (_, _) => Encoding.UTF8,
-            UseCookies = false,
-            UseProxy = options.Proxy is not null,
+            UsesSystemProxy = false,
+            SendsUtf8Headers = true,
+            KeepsCookies = false,
+            Tls = options.TrustsAll ? HttpClientFactory.CreateUnverifiedTls() : null,
         };
-        if (options.TrustsAll)
-        {
-            handler.SslOptions = new SslClientAuthenticationOptions { RemoteCertificateValidationCallback = (_, _, _, _) => true };
-        }
-
-        _client = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
+        _client = HttpClientFactory.CreateClient(handlerOptions, new HttpClientOptions { Timeout = Timeout.InfiniteTimeSpan });
     }
 
     /// <summary>Scheme, host and port.</summary>

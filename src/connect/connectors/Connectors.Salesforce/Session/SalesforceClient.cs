@@ -26,17 +26,18 @@ internal sealed class SalesforceClient : IDisposable
         _timeout = config.GetMs(SalesforceKeys.Timeout);
         _wantedVersion = config.GetString(SalesforceKeys.Version);
         var proxy = config.Find(SalesforceKeys.Proxy) is { Length: > 0 } address ? new WebProxy($"http://{address}") : null;
-        var handler = new SocketsHttpHandler
+        var handlerOptions = new HttpHandlerOptions
         {
-            AllowAutoRedirect = false,
-            AutomaticDecompression = DecompressionMethods.All,
+            Decompression = DecompressionMethods.All,
             ConnectTimeout = _timeout,
-            PooledConnectionLifetime = TimeSpan.FromMinutes(5),
             Proxy = proxy,
-            UseProxy = proxy is not null,
+            UsesSystemProxy = false,
+            // The event API needs cookies for its session.
+            KeepsCookies = true,
         };
-        // Cookies stay enabled, because the event API needs them for its session.
-        _http = new HttpClient(handler) { Timeout = System.Threading.Timeout.InfiniteTimeSpan, MaxResponseContentBufferSize = MaxResponseBytes };
+        _http = HttpClientFactory.CreateClient(
+            handlerOptions,
+            new HttpClientOptions { Timeout = Timeout.InfiniteTimeSpan, MaxResponseBytes = MaxResponseBytes });
     }
 
     /// <summary>Salesforce's clock at the last response. Changes are read up to this time.</summary>
