@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Milena.Metadata.Image;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Replication;
 
 namespace Milena.Mirroring;

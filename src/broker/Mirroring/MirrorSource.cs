@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Metadata.Image;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 using Milena.Replication;
 

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Akka.Actor;
 using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 using Milena.Replication;
 using Milena.Storage;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Win32.SafeHandles;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Threading;
 
 namespace Milena.Network;

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Threading;
 
 namespace Milena.Network;

@@ -3,6 +3,7 @@ using Akka.Event;
 using Akka.Persistence;
 using Milena.Metadata.Image;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Storage;
 
 namespace Milena.Replication;

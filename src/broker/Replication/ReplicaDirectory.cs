@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Replication;
 

@@ -1,5 +1,6 @@
 using System.IO.Hashing;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Storage;
 

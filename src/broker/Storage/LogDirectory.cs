@@ -3,6 +3,7 @@ using System.Collections.Immutable;
 using System.Text;
 using System.Text.Json;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Storage;
 

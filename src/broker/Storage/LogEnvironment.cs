@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Storage;
 

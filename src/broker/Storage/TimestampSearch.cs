@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Storage;
 

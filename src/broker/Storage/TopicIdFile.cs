@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Storage;
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Microsoft.Extensions.Logging;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Client.Hosting;
 

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Client.Hosting;
 

@@ -1,5 +1,5 @@
 using System.Buffers.Binary;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Wire;
 
 namespace Milena.Remoting;

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Collections.Concurrent;
 using Akka.Actor;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 using Milena.Wire;
 

@@ -7,6 +7,7 @@ using Milena.Host.Configuration;
 using Milena.Model;
 using Milena.Network;
 using Milena.Node;
+using Milena.Platform;
 
 namespace Milena.Testing;
 

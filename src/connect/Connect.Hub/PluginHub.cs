@@ -106,7 +106,7 @@ public sealed class PluginHub : IDisposable
     {
         try
         {
-            var settings = Settings.LoadDefaultSettings(Directory.GetCurrentDirectory());
+            var settings = NuGet.Configuration.Settings.LoadDefaultSettings(Directory.GetCurrentDirectory());
             return [.. PackageSourceProvider.LoadPackageSources(settings).Where(source => source.IsEnabled)];
         }
         catch (NuGetConfigurationException e)

@@ -1,4 +1,4 @@
-using Milena.Model;
+using Milena.Platform;
 using NuGet.Packaging;
 using NuGet.Packaging.Core;
 using NuGet.Packaging.Signing;

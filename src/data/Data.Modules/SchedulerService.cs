@@ -7,6 +7,7 @@ using Milena.Host.Services;
 using Milena.Metadata.Configs;
 using Milena.Metadata.Image;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Scheduler;
 
 namespace Milena.Data.Modules;

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Scheduler;
 

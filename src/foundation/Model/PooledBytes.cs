@@ -1,3 +1,5 @@
+using Milena.Platform;
+
 namespace Milena.Model;
 
 /// <summary>A growable byte buffer from a pool. Its last owner must dispose it, exactly once.</summary>

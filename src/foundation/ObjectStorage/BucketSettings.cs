@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Net;
+using Milena.Platform;
 
 namespace Milena.ObjectStorage;
 

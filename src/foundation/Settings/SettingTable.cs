@@ -1,5 +1,5 @@
 using System.Collections.Frozen;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Settings;
 

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
 using System.Net.Sockets;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 
 namespace Milena.Wire;

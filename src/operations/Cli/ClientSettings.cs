@@ -3,6 +3,7 @@ using Milena.Cli.Logins;
 using Milena.Client;
 using Milena.Model;
 using Milena.Schemas.Serdes;
+using Milena.Settings;
 using Milena.Wire;
 
 namespace Milena.Cli;

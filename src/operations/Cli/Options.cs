@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Completions;
 using System.CommandLine.Parsing;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Cli;
 

@@ -1,5 +1,5 @@
 using Microsoft.Win32.SafeHandles;
-using Milena.Model;
+using Milena.Settings;
 using Milena.TextFiles;
 using Milena.Wire;
 

@@ -6,7 +6,7 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Milena.Http;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Postgres;
 using Milena.Sql.Server.Api;
 using Milena.Sql.Server.Running;

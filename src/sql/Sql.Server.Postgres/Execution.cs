@@ -1,5 +1,5 @@
 using System.Globalization;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Server.Commands;
 using static Milena.Sql.Server.Postgres.PgStatement;
 

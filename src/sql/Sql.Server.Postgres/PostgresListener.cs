@@ -3,7 +3,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Milena.Http;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Server.Postgres.Catalogs;
 using Milena.Sql.Server.Running;
 

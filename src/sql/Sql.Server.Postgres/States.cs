@@ -1,5 +1,5 @@
 using Microsoft.AspNetCore.Http;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Postgres;
 using Milena.Sql.Server.Api;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Milena.Model;
+using Milena.Platform;
 using RocksDbSharp;
 
 namespace Milena.Streams.Disk;

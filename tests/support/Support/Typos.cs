@@ -19,5 +19,5 @@ public static class Typos
     }
 
     /// <summary>Whether two names differ by at most one slip.</summary>
-    public static bool AreNear(string first, string second) => Model.Spelling.Distance(first, second) <= 1;
+    public static bool AreNear(string first, string second) => Milena.Platform.Spelling.Distance(first, second) <= 1;
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.Win32.SafeHandles;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 using Milena.Storage;
 

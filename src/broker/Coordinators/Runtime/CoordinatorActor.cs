@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 using Milena.Replication;
 using Milena.Storage;

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 
 namespace Milena.Coordinators.Runtime;

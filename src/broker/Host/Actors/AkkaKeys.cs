@@ -1,6 +1,7 @@
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
-using Milena.Model;
+using Milena.Platform;
+using Milena.Settings;
 
 namespace Milena.Host;
 

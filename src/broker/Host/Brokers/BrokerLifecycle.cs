@@ -4,6 +4,7 @@ using Milena.Metadata.Controller;
 using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Host.Configuration;
+using Milena.Platform;
 using Milena.Protocol;
 using Milena.Storage;
 

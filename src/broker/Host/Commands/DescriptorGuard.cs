@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Reflection;
 using Microsoft.Extensions.Logging;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Storage;
 
 namespace Milena.Host.Commands;

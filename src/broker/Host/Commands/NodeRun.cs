@@ -2,7 +2,7 @@ using System.Runtime.InteropServices;
 using Milena.Host.Configuration;
 using Milena.Host.Health;
 using Milena.Host.Telemetry;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Host.Commands;
 

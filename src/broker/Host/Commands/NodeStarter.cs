@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Milena.Host.Configuration;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Host.Commands;
 

@@ -2,7 +2,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Akka.Configuration;
 using Milena.Host.Configuration.Hocon;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Settings;
 using Milena.TextFiles;
 using Milena.Wire;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Host.Configuration;
 

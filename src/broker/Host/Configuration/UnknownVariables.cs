@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
-using Milena.Model;
+using Milena.Platform;
+using Milena.Settings;
 
 namespace Milena.Host.Configuration;
 

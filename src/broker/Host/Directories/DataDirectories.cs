@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Milena.Metadata.Quorum;
 using Milena.Model;
 using Milena.Host.Configuration;
+using Milena.Platform;
 using Milena.Replication;
 using Milena.Storage;
 

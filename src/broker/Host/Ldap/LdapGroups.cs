@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
-using Milena.Model;
 using Milena.Host.Services;
+using Milena.Platform;
 using Milena.Security.Rules;
 
 namespace Milena.Host.Ldap;

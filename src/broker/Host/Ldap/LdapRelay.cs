@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Wire;
 
 namespace Milena.Host.Ldap;

@@ -2,7 +2,7 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Milena.Host.Services;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Host.Modules;
 

@@ -5,6 +5,7 @@ using Milena.Host.Configuration;
 using Milena.Host.Modules;
 using Milena.Host.Services;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Security;
 using Milena.Wire;
 

@@ -1,6 +1,5 @@
 using System.Security.Cryptography.X509Certificates;
 using Milena.Host.Configuration;
-using Milena.Model;
 using Milena.Settings;
 using Milena.TextFiles;
 using Milena.Wire;

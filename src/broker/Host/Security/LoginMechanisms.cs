@@ -5,6 +5,7 @@ using Milena.Metadata.Image;
 using Milena.Network;
 using Milena.Host.Configuration;
 using Milena.Host.Ldap;
+using Milena.Platform;
 using Milena.Security;
 using Milena.Security.Authentication;
 using Milena.Security.Tokens;

@@ -5,6 +5,7 @@ using Milena.Host.Configuration;
 using Milena.Host.Modules;
 using Milena.Http;
 using Milena.Network;
+using Milena.Platform;
 using Milena.Security;
 using Milena.Security.Auditing;
 using Milena.Security.Authentication;

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Replication;
 using Milena.Storage;
 

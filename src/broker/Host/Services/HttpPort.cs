@@ -4,7 +4,7 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Milena.Host.Configuration;
 using Milena.Host.Modules;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Host.Services;
 

@@ -1,5 +1,6 @@
 using Milena.Metadata.Image;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 using Milena.Storage;
 

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Milena.Metadata.Image;
 using Milena.Metadata.Log;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Metadata.Snapshots;
 

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Storage;
 
 namespace Milena.Replication;

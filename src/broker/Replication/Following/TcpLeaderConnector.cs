@@ -3,6 +3,7 @@ using System.Buffers.Binary;
 using System.Net.Sockets;
 using Milena.Metadata.Image;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 using Milena.Settings;
 using Milena.Wire;

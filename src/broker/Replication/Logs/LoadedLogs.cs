@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Milena.Metadata.Image;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Storage;
 
 namespace Milena.Replication;

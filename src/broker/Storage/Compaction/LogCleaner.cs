@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Storage;
 

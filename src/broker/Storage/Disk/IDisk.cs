@@ -1,5 +1,5 @@
 using Microsoft.Win32.SafeHandles;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Storage;
 

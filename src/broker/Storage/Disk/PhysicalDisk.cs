@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Threading;
 
 namespace Milena.Storage;

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Storage;
 

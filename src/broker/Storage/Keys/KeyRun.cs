@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Storage;
 

@@ -3,6 +3,7 @@ using Akka.Event;
 using Akka.Streams;
 using Akka.Streams.Supervision;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Client.Akka;
 

@@ -1,7 +1,7 @@
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 

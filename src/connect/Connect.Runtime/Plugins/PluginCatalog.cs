@@ -3,8 +3,8 @@ using System.Reflection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Connect.Api;
-using Milena.Model;
 using Milena.Connect.Api.Databases;
+using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 

@@ -6,7 +6,7 @@ using Milena.Client;
 using Milena.Connect.Api;
 using Milena.Connect.Runtime.Rest;
 using Milena.Http;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 

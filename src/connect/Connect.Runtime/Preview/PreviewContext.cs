@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Milena.Connect.Api;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 

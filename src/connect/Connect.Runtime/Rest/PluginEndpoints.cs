@@ -2,7 +2,7 @@ using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Milena.Connect.Api;
 using Milena.Http;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Connect.Runtime.Rest;
 

@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Milena.Http;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Security;
 
 namespace Milena.Connect.Runtime.Rest;

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 
@@ -26,7 +27,7 @@ internal sealed partial class DropLog(JobId job, WorkerDependencies parts, ILogg
     /// <summary>Counts the offsets that a sink's consumer has passed over, because they were deleted.</summary>
     public void AddSkipped(TopicPartition partition, long offset, long nextOffset)
     {
-        if (DropCause.OfSkip(partition, offset, nextOffset) is { } cause)
+        if (DropCause.OfSkip(partition.Topic, partition.Partition, offset, nextOffset) is { } cause)
         {
             AddRead(nextOffset - offset);
             Add(cause, nextOffset - offset);

@@ -4,6 +4,7 @@ using System.Text.Json;
 using Milena.Client;
 using Milena.Connect.Api;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Connect.Api;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 

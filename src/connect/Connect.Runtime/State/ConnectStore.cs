@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Milena.Connect.Api;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 

@@ -2,6 +2,7 @@ using System.Collections.Immutable;
 using System.Text.Json;
 using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Milena.Connect.Api;
+using Milena.Connect.Common;
 
 namespace Milena.Connect.Runtime.Transforms;
 

@@ -1,7 +1,8 @@
 using System.Text.Json;
 using Milena.Connect.Api;
 using Milena.Connect.Runtime.Rest;
-using Milena.Model;
+using Milena.Platform;
+using Milena.Settings;
 
 namespace Milena.Connect.Runtime;
 

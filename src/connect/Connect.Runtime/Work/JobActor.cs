@@ -1,6 +1,6 @@
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Connect.Runtime;
 

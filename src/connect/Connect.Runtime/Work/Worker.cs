@@ -3,7 +3,7 @@ using Akka;
 using Akka.Actor;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Schemas;
 
 namespace Milena.Connect.Runtime;

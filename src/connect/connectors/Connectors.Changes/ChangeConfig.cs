@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.Changes;
 
 /// <summary>The settings that all sources of changes have, by Debezium's names and with its defaults.</summary>

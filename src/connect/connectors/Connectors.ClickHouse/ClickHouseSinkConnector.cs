@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.ClickHouse;
 
 /// <summary>Writes records into tables of ClickHouse.</summary>

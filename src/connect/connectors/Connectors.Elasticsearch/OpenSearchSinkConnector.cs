@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.Elasticsearch;
 
 /// <summary>Does what <see cref="ElasticsearchSinkConnector"/> does, with the settings of Aiven's connector.</summary>

@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.Elasticsearch;
 
 /// <summary>The settings of the sink, with the names and defaults of Confluent's.</summary>

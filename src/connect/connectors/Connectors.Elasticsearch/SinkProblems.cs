@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.Elasticsearch;
 
 /// <summary>Settings that do not go together.</summary>

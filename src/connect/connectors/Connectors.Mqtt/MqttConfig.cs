@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.Mqtt;
 
 /// <summary>The settings that source and sink share, by the names of Confluent's connector. Those of Lenses' Stream Reactor are read too.</summary>

@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.MySql;
 
 /// <summary>The settings, by the names of Debezium's connectors and with their defaults.</summary>

@@ -3,7 +3,7 @@ using System.Data.SqlTypes;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Microsoft.Data.SqlClient;
-using Milena.Connectors.Jdbc;
+using Milena.Connect.Common;
 
 namespace Milena.Connectors.SqlServer;
 

@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.SqlServer;
 
 /// <summary>The settings, by the names of Debezium's connector and with its defaults.</summary>

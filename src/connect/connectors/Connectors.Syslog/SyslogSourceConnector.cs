@@ -3,7 +3,8 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Milena.Connect.Api;
-using Milena.Patterns;
+using Milena.Connect.Common;
+using Milena.Platform;
 using Milena.TextFiles;
 
 namespace Milena.Connectors.Syslog;

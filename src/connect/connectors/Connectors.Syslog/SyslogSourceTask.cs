@@ -1,6 +1,6 @@
 using System.Net;
 using Milena.Connect.Api;
-using Milena.Patterns;
+using Milena.Platform;
 
 namespace Milena.Connectors.Syslog;
 

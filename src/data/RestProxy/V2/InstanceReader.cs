@@ -2,6 +2,7 @@ using System.Runtime.ExceptionServices;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.RestProxy.V2;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Milena.Patterns;
+using Milena.Platform;
 
 namespace Milena.Schemas.Rules;
 

@@ -5,6 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Schemas.Serdes;
 

@@ -1,7 +1,7 @@
 using System.Collections.Immutable;
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Wire;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
 using System.Text.RegularExpressions;
-using Milena.Model;
+using Milena.Settings;
 
 namespace Milena.Cli.Mirrors;
 

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Milena.Model;
 using Milena.Operations.Records;
+using Milena.Platform;
 
 namespace Milena.Cli.Records;
 

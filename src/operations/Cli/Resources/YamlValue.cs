@@ -1,5 +1,5 @@
 using System.Globalization;
-using Milena.Model;
+using Milena.Platform;
 using Milena.TextFiles;
 using YamlDotNet.Core;
 using YamlDotNet.Core.Events;

@@ -2,8 +2,8 @@ using System.CommandLine;
 using System.CommandLine.Completions;
 using System.Text.Json.Nodes;
 using Milena.Cli.Access;
-using Milena.Model;
 using Milena.Operations.Connectors;
+using Milena.Platform;
 
 namespace Milena.Cli.Services;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Milena.Connect.Runtime;
-using Milena.Model;
+using Milena.Settings;
 using Milena.TextFiles;
 
 namespace Milena.Cli.Services;

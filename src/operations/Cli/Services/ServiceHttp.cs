@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Milena.Cli.Logins;
+using Milena.Platform;
 using Milena.Wire;
 
 namespace Milena.Cli.Services;

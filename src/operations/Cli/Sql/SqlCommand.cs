@@ -3,6 +3,7 @@ using System.Text;
 using Microsoft.Win32.SafeHandles;
 using Milena.Client.Sql;
 using Milena.Model;
+using Milena.Platform;
 using Milena.TextFiles;
 
 namespace Milena.Cli.Sql;

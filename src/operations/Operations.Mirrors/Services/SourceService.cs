@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
+using Milena.Platform;
 using Milena.Wire;
 
 namespace Milena.Operations.Mirrors.Services;

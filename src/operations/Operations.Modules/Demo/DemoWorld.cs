@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Http.Json;
 using Milena.Client;
 using Milena.Client.Sql;
+using Milena.Platform;
 
 namespace Milena.Operations.Modules.Demo;
 

@@ -4,6 +4,7 @@ using Milena.Host;
 using Milena.Host.Modules;
 using Milena.Operations.Mirrors;
 using Milena.Operations.Mirrors.Services;
+using Milena.Platform;
 using Milena.Sql.Modules;
 
 namespace Milena.Operations.Modules.Mirrors;

@@ -10,6 +10,7 @@ using Milena.Metadata.Image;
 using Milena.Model;
 using Milena.Operations.Mirrors;
 using Milena.Operations.Mirrors.Groups;
+using Milena.Platform;
 using Milena.Protocol;
 using Milena.Wire;
 

@@ -1,5 +1,6 @@
 using System.Net.Http.Json;
 using Milena.Operations.Diagnostics;
+using Milena.Platform;
 
 namespace Milena.Operations.Modules.Monitoring;
 

@@ -4,8 +4,8 @@ using Milena.Client;
 using Milena.Host.Modules;
 using Milena.Host.Services;
 using Milena.Metadata.Quorum;
-using Milena.Model;
 using Milena.Operations.Diagnostics;
+using Milena.Platform;
 
 namespace Milena.Operations.Modules.Monitoring;
 

@@ -2,8 +2,8 @@ using System.Diagnostics;
 using System.Reflection;
 using Microsoft.Extensions.Logging;
 using Milena.Host.Services;
-using Milena.Model;
 using Milena.Operations.Usage;
+using Milena.Platform;
 using Milena.Replication;
 
 namespace Milena.Operations.Modules.Monitoring;

@@ -2,6 +2,7 @@ using Milena.Connect.Modules;
 using Milena.Host.Modules;
 using Milena.Host.Services;
 using Milena.Operations.Diagnostics;
+using Milena.Platform;
 using Milena.Sql.Modules;
 
 namespace Milena.Operations.Modules.Monitoring;

@@ -1,6 +1,6 @@
 using System.Text;
 using Milena.Client;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Operations.Access;
 

@@ -1,5 +1,5 @@
 using Milena.Client;
-using Milena.Model;
+using Milena.Platform;
 using static Milena.Client.AclOperation;
 
 namespace Milena.Operations.Access;

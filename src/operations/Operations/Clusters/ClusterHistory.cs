@@ -1,6 +1,6 @@
 using Milena.Client;
-using Milena.Model;
 using Milena.Operations.Diagnostics;
+using Milena.Platform;
 
 namespace Milena.Operations.Clusters;
 

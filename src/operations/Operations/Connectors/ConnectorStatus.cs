@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Operations.Connectors;
 

@@ -5,6 +5,7 @@ using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Records;
 using Milena.Operations.Records.Masking;
+using Milena.Platform;
 using Milena.Schemas;
 
 namespace Milena.Operations.Connectors;

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
-using Milena.Model;
+using Milena.Platform;
+using Milena.Settings;
 
 namespace Milena.Operations.Connectors;
 

@@ -3,6 +3,7 @@ using Milena.Client.Sql;
 using Milena.Operations.Connectors;
 using Milena.Operations.Services;
 using Milena.Operations.Sql;
+using Milena.Platform;
 
 namespace Milena.Operations.Diagnostics;
 

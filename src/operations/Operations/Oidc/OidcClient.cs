@@ -1,5 +1,5 @@
 using System.Net;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Operations.Oidc;
 

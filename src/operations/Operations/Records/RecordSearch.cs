@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Operations.Records;
 

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Milena.Client;
 using Milena.Model;
 using Milena.Operations.Records.Masking;
+using Milena.Platform;
 using Milena.Schemas;
 
 namespace Milena.Operations.Records;

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Operations.Records;
 

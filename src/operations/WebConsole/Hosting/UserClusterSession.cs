@@ -2,6 +2,7 @@ using Milena.Client;
 using Milena.Client.Sql;
 using Milena.Operations.Clusters;
 using Milena.Operations.Diagnostics;
+using Milena.Platform;
 
 namespace Milena.WebConsole.Hosting;
 

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Sql.Server.Api;
 

@@ -6,7 +6,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using Milena.Http;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Security;
 using Milena.Sql.Execution;
 using Milena.Sql.Formats;

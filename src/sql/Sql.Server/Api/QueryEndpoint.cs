@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using Milena.Http;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Security;
 using Milena.Sql.Parsing;
 using Milena.Sql.Server.Running;

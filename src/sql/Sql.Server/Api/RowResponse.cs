@@ -4,7 +4,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Api;

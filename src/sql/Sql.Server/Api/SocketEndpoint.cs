@@ -2,7 +2,7 @@ using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Server.Running;
 
 namespace Milena.Sql.Server.Api;

@@ -5,6 +5,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Milena.Http;
+using Milena.Platform;
 
 namespace Milena.Sql.Server.Entities;
 

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Milena.Http;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Parsing;
 using Milena.Sql.PullQueries;
 

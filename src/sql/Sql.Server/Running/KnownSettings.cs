@@ -1,4 +1,4 @@
-using Milena.Model;
+using Milena.Settings;
 
 namespace Milena.Sql.Server.Running;
 

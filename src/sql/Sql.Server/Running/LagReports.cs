@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Text.Json.Serialization;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Streams;
 

@@ -5,6 +5,7 @@ using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Sql.Server.Entities;
 using Milena.Streams;

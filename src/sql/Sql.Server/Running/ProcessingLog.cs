@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Streams;
 

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Schemas;
 
 namespace Milena.Sql.Server.Running;

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Streams;
 
@@ -95,7 +96,7 @@ internal sealed partial class QueryDrops(Plan plan, ProcessingLog? processingLog
     /// <summary>Only sources count: the query deletes from its internal topics what it has processed.</summary>
     private void OnSkipped(TopicPartition partition, long offset, long nextOffset)
     {
-        if (SourceOf(partition.Topic) is not null && DropCause.OfSkip(partition, offset, nextOffset) is { } cause)
+        if (SourceOf(partition.Topic) is not null && DropCause.OfSkip(partition.Topic, partition.Partition, offset, nextOffset) is { } cause)
         {
             Counter.AddRead(nextOffset - offset);
             Count(cause, nextOffset - offset, error: null);

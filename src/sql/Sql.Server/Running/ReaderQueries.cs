@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Security;
 using Milena.Sql.Execution;
 using Milena.Sql.Parsing;

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Milena.Client;
 using Milena.Http;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Schemas;
 using Milena.Sql.Dialects;
 using Milena.Sql.Execution;

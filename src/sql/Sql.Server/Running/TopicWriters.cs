@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Milena.Client;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Execution;
 using Milena.Streams;
 

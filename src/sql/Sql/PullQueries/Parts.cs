@@ -1,5 +1,5 @@
 using System.Threading.Channels;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Sql.Analysis;
 using Milena.Sql.Columns;
 using Milena.Sql.Execution;

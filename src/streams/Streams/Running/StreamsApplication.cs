@@ -1,7 +1,7 @@
 using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.Logging;
 using Milena.Client;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Streams;
 

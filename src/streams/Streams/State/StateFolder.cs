@@ -1,5 +1,5 @@
 using System.IO.Hashing;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Streams;
 

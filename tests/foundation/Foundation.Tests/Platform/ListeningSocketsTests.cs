@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Foundation.Tests.Platform;
 

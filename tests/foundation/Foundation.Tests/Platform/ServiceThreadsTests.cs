@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging.Abstractions;
-using Milena.Model;
 using Milena.Network;
+using Milena.Platform;
 using Milena.Protocol;
 using Milena.Support;
 

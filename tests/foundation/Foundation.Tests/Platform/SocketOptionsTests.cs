@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Foundation.Tests.Platform;
 

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Time.Testing;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Support;
 
 namespace Milena.Foundation.Tests.Platform;

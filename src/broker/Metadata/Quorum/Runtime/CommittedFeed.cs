@@ -1,6 +1,7 @@
 using Milena.Metadata.Log;
 using Milena.Metadata.Snapshots;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Metadata.Quorum;
 

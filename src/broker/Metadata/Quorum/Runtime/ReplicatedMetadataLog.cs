@@ -3,7 +3,7 @@ using Milena.Metadata.Image;
 using Milena.Metadata.Log;
 using Milena.Metadata.Snapshots;
 using Milena.Metrics;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 using Milena.Storage;
 

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
-using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 
 namespace Milena.Metadata.Quorum;

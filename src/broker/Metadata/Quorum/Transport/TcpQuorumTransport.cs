@@ -4,6 +4,7 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 
 namespace Milena.Metadata.Quorum;

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Client;
 

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Protocol;
 
 namespace Milena.Client;

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Milena.Connect.Api;
+using Milena.Connect.Formats;
 using Milena.Schemas;
 
 namespace Milena.Connect.Runtime;

@@ -1,5 +1,6 @@
 using System.Buffers;
 using Milena.Connect.Api;
+using Milena.Connect.Common;
 using Milena.Schemas;
 using Milena.Schemas.Rules;
 

@@ -5,6 +5,7 @@ using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json;
+using Milena.Platform;
 using Milena.Wire;
 
 namespace Milena.Connectors.Elasticsearch;

@@ -1,4 +1,5 @@
 using Milena.Connect.Api;
+using Milena.Connect.Formats;
 
 namespace Milena.Connectors.Files;
 

@@ -1,6 +1,6 @@
 using System.Numerics;
 using System.Text;
-using Milena.Patterns;
+using Milena.Platform;
 
 namespace Milena.Connectors.Files;
 

@@ -1,5 +1,5 @@
 using Milena.Connect.Api;
-using Milena.Patterns;
+using Milena.Platform;
 
 namespace Milena.Connectors.Files;
 

@@ -1,4 +1,5 @@
 using System.Net;
+using Milena.Platform;
 
 namespace Milena.Connectors.Http;
 

@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.Http;
 
 /// <summary>Sends records to an HTTP service.</summary>

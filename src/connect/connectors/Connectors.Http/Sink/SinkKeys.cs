@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.Http;
 
 /// <summary>The settings of the sink: those of Aiven's connector, and Confluent's names for the same things.</summary>

@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.Http;
 
 /// <summary>Polls an HTTP service for JSON, and writes its new records to a topic.</summary>

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using Milena.Patterns;
+using Milena.Platform;
 
 namespace Milena.Connectors.Http;
 

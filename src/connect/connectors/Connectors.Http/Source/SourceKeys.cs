@@ -1,4 +1,5 @@
-using Milena.Patterns;
+using Milena.Connect.Common;
+using Milena.Platform;
 
 namespace Milena.Connectors.Http;
 

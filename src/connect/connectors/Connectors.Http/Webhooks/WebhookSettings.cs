@@ -1,4 +1,5 @@
 using System.Net;
+using Milena.Connect.Common;
 
 namespace Milena.Connectors.Http;
 

@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.Http;
 
 /// <summary>Takes requests of other services, and brings their bodies into topics.</summary>

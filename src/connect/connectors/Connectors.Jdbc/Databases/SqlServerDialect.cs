@@ -2,6 +2,7 @@ using System.Data;
 using System.Data.Common;
 using System.Globalization;
 using Microsoft.Data.SqlClient;
+using Milena.Connect.Common;
 using SchemaType = Milena.Connect.Api.SchemaType;
 
 namespace Milena.Connectors.Jdbc;
@@ -274,9 +275,9 @@ internal sealed class SqlServerDialect : Dialect
         }
     }
 
-    public override bool IsTransient(Exception error) => SqlServerErrors.IsTransient(error) || base.IsTransient(error);
+    public override bool IsTransient(Exception error) => SqlExceptions.IsTransient(error) || base.IsTransient(error);
 
-    public override bool IsDataError(DbException error) => SqlServerErrors.IsDataError(error);
+    public override bool IsDataError(DbException error) => SqlExceptions.IsDataError(error);
 
     public override bool IsMissingTable(DbException error) => error is SqlException { Number: SqlServerErrors.InvalidObjectName };
 

@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.Jdbc;
 
 /// <summary>Writes records into the tables of a database.</summary>

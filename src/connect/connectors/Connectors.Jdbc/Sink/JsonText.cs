@@ -1,5 +1,5 @@
 using System.Globalization;
-using Milena.Connect.Runtime;
+using Milena.Connect.Common;
 
 namespace Milena.Connectors.Jdbc;
 

@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.Jdbc;
 
 internal enum InsertMode

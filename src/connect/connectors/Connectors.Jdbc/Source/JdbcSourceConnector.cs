@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Milena.Connect.Common;
 
 namespace Milena.Connectors.Jdbc;
 

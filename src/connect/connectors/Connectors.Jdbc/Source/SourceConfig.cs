@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.Jdbc;
 
 /// <summary>The settings of the source, named as in Confluent's connector.</summary>

@@ -1,5 +1,5 @@
 using System.Data.Common;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Connectors.Jdbc;
 

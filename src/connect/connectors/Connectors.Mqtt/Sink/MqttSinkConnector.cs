@@ -1,4 +1,5 @@
 using System.Globalization;
+using Milena.Connect.Common;
 
 namespace Milena.Connectors.Mqtt;
 

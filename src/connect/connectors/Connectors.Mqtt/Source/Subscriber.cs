@@ -1,4 +1,4 @@
-using Milena.Model;
+using Milena.Platform;
 using MQTTnet;
 using MQTTnet.Packets;
 using MQTTnet.Protocol;

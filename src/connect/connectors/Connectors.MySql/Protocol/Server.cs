@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using System.Security.Authentication;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Connectors.MySql;
 

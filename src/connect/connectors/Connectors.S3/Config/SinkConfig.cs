@@ -1,3 +1,4 @@
+using Milena.Connect.Common;
 using Milena.Connectors.S3.Iceberg;
 
 namespace Milena.Connectors.S3;

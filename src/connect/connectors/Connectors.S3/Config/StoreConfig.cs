@@ -1,3 +1,4 @@
+using Milena.Connect.Common;
 using Milena.ObjectStorage;
 
 namespace Milena.Connectors.S3;

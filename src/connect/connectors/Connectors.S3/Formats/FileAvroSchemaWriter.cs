@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using Milena.Connect.Runtime;
+using Milena.Connect.Formats;
 using Milena.Schemas;
 
 namespace Milena.Connectors.S3;

@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.S3.Iceberg;
 
 /// <summary>The settings of Iceberg tables. Confluent's connector has none.</summary>

@@ -1,5 +1,5 @@
 using System.Globalization;
-using Milena.Patterns;
+using Milena.Platform;
 
 namespace Milena.Connectors.S3;
 

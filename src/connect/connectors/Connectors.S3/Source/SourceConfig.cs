@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.S3;
 
 /// <summary>The settings of the source. Those that say how objects are named are the sink's own.</summary>

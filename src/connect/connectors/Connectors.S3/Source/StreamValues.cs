@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
-using Milena.Connectors.Files;
+using Milena.Connect.Formats;
 
 namespace Milena.Connectors.S3;
 

@@ -1,4 +1,5 @@
 using System.Net;
+using Milena.Connect.Common;
 using Milena.ObjectStorage;
 
 namespace Milena.Connectors.S3;

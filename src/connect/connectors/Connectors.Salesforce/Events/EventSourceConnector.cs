@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.Salesforce;
 
 /// <summary>The base of the sources that read a channel of events.</summary>

@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.Salesforce;
 
 /// <summary>The settings of the source that asks for records.</summary>

@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.Salesforce;
 
 /// <summary>The settings that all connectors here have, by the names of Confluent's.</summary>

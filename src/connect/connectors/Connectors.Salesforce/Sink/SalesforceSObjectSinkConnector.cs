@@ -1,3 +1,5 @@
+using Milena.Connect.Common;
+
 namespace Milena.Connectors.Salesforce;
 
 /// <summary>Writes records to one Salesforce object type.</summary>

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using Microsoft.Data.SqlClient;
-using Milena.Connectors.Jdbc;
+using Milena.Connect.Common;
 
 namespace Milena.Connectors.SqlServer;
 
@@ -53,7 +53,7 @@ internal sealed class ChangeSource(
     public ConnectException Explain(Exception error)
     {
         var message = $"SQL Server at {settings.Connection.DataSource}/{settings.NamedDatabase}: {error.Message}";
-        if (SqlServerErrors.IsTransient(error) || error is SqlException { Number: SqlServerErrors.InvalidObjectName })
+        if (SqlExceptions.IsTransient(error) || error is SqlException { Number: SqlServerErrors.InvalidObjectName })
         {
             return new RetriableException(message, error);
         }

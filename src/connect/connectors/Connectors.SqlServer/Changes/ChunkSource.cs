@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using Microsoft.Data.SqlClient;
-using Milena.Connectors.Jdbc;
+using Milena.Connect.Common;
 
 namespace Milena.Connectors.SqlServer;
 
@@ -195,6 +195,6 @@ internal sealed class ChunkSource(OpenSession open, SqlServerSettings settings, 
     private static SnapshotDelayedException Delay(Exception error) => new(error.Message.TrimEnd('.'), error)
     {
         NeedsUser = error is SqlException { Number: not (LockTimeoutError or SqlServerErrors.InvalidObjectName) }
-            && !SqlServerErrors.IsTransient(error)
+            && !SqlExceptions.IsTransient(error)
     };
 }

@@ -8,7 +8,7 @@ using System.Runtime.InteropServices;
 using System.Security.Authentication;
 using Microsoft.Extensions.Logging;
 using Milena.Connect.Api;
-using Milena.Model;
+using Milena.Platform;
 
 namespace Milena.Connectors.Syslog;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.RegularExpressions;
-using Milena.Model;
+using Milena.Settings;
 
 namespace Milena.Cli.Sql.Migrations;
 

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
-using Milena.Model;
 using Milena.Operations.Oidc;
+using Milena.Platform;
 using Milena.Security;
 using Milena.Security.Tokens;
 
