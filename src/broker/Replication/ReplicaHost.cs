@@ -191,7 +191,10 @@ public sealed class ReplicaHost : IDisposable
         Logs.Load(threads);
         foreach (var id in Lost.Find())
         {
-            if (BrokerOf(BrokerId) is { } self && self.IsOnline(Metadata.RegistrationOf(id)!.DirectoryOf(BrokerId)))
+            // The heartbeat reports a failed directory. The assignment must stay: it tells a move's source from its target.
+            var assigned = Metadata.RegistrationOf(id)!.DirectoryOf(BrokerId);
+            var hasFailed = LogDirectories.Offline.Any(directory => directory.Identity.DirectoryId == assigned);
+            if (!hasFailed && BrokerOf(BrokerId) is { } self && self.IsOnline(assigned))
             {
                 _ = Assignments.SubmitAsync(id, DirectoryIds.Lost);
             }

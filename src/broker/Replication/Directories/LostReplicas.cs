@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Milena.Metadata.Image;
 using Milena.Model;
+using Milena.Platform;
 using Milena.Storage;
 
 namespace Milena.Replication;
@@ -14,7 +15,7 @@ namespace Milena.Replication;
 /// back at the next start, or when an operator accepts the loss with an unclean election. The controller then assigns the new leader to a working
 /// directory, and the other replicas copy from it.
 /// </remarks>
-internal sealed class LostReplicas(int brokerId, LogDirectories directories, MetadataStore metadata, ILogger logger)
+internal sealed partial class LostReplicas(int brokerId, LogDirectories directories, MetadataStore metadata, ILogger logger)
 {
     private const int MaxNamed = 10;
 
@@ -112,16 +113,28 @@ internal sealed class LostReplicas(int brokerId, LogDirectories directories, Met
             return true;
         }
 
-        // If no directory can stand for the assigned one, an operator has moved the folder.
-        var mayBeUnmounted = assigned != DirectoryIds.Lost && directories.All.Any(directory => directory.MayStandInFor(assigned));
-        return !mayBeUnmounted && !directories.Failures.Any();
+        if (directories.Failures.Any())
+        {
+            return false;
+        }
+
+        // If no other directory can stand in for the assigned one, an operator has moved the folder.
+        var home = directories.Of(log);
+        var standIn = directories.All.FirstOrDefault(directory => directory != home && directory.MayStandInFor(assigned));
+        if (standIn is null)
+        {
+            return true;
+        }
+
+        CopyMayBeOutdated(logger, log.Folder, standIn.FullPath);
+        return false;
     }
 
     /// <summary>A disk that is not mounted shows as a directory without logs, but only until new partitions land there.</summary>
     private void MarkPossibleMountPoints()
     {
         var emptyDirectories = directories.All.Where(directory => directory.Logs.Count == 0).ToList();
-        if (emptyDirectories.Count == 0)
+        if (emptyDirectories.Count == 0 || directories.Paths.Count() == 1)
         {
             return;
         }
@@ -141,9 +154,10 @@ internal sealed class LostReplicas(int brokerId, LogDirectories directories, Met
                     directory.MarkAsStandInFor(missingId);
                 }
             }
-            catch (LogIOException) when (directories.IsOffline(directory.FullPath))
+            catch (LogIOException error) when (Shortages.Classify(error) is Shortage.None or Shortage.Space)
             {
-                // The failure is reported. A failed directory gets no logs, and keeps old copies offline too.
+                // A failed directory gets no logs, and keeps old copies offline too. Other shortages postpone the start.
+                directories.DiskFailed(directory.FullPath, error);
             }
         }
     }
@@ -171,4 +185,10 @@ internal sealed class LostReplicas(int brokerId, LogDirectories directories, Met
     }
 
     private bool LiesHere(PartitionRegistration registration) => directories.OnlineIds.Contains(registration.DirectoryOf(brokerId));
+
+    [LoggerMessage(
+        Level = LogLevel.Error,
+        Message = "'{Folder}' may be the outdated source of a move to a disk that is not mounted at '{Directory}'. "
+            + "Mount that disk. If the folder is a current copy, stop the node and move the folder there.")]
+    private static partial void CopyMayBeOutdated(ILogger logger, string folder, string directory);
 }

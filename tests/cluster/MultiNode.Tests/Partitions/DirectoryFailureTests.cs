@@ -135,6 +135,31 @@ public sealed class DirectoryFailureTests
         Assert.Equal(target.FullPath, cluster[1].Replicas.LogDirectories.Holding(partition)!.FullPath);
     }
 
+    [Fact]
+    public async Task A_folder_that_is_rescued_to_the_replacement_disk_is_served()
+    {
+        await using var cluster = new InProcessCluster(1);
+        await Start(cluster, 1, 2);
+        Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, Topic, replicationFactor: 1).ErrorCode);
+        await cluster.UntilProducedAsync(1, Topic);
+        Assert.Equal(ErrorCode.None, cluster.CreateTopic(1, "on-other-disk", replicationFactor: 1).ErrorCode);
+        await cluster.UntilProducedAsync(1, "on-other-disk");
+        var partition = new TopicPartition(Topic, 0);
+        var disk = cluster[1].Replicas.LogDirectories.Holding(partition)!;
+        var metadata = cluster[1].Metadata;
+        await cluster.WhenAsync(() => metadata.Current.FindTopic(Topic)!.Partitions[0].DirectoryOf(1) == disk.Identity.DirectoryId);
+        await cluster.StopAsync(1);
+
+        Directory.Move(disk.FullPath, disk.FullPath + "-failed");
+        await Start(cluster, 1, 2);
+        await cluster.StopAsync(1);
+        Directory.Move(Path.Combine(disk.FullPath + "-failed", $"{partition}"), Path.Combine(disk.FullPath, $"{partition}"));
+        await Start(cluster, 1, 2);
+
+        Assert.True(cluster[1].Replicas.LogDirectories.Holding(partition)!.Logs[partition].LogEndOffset > 0);
+        await cluster.UntilProducedAsync(1, Topic);
+    }
+
     private static Task Start(InProcessCluster cluster, int id, int directories, params string[] more) => cluster.StartAsync(
         id,
         more:
