@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Logging;
 using Milena.Storage;
 
@@ -13,16 +14,21 @@ internal sealed partial class Ballast(ILogger log)
     /// <summary>Below this, the broker's own writes are about to fail.</summary>
     private const long MinFreeBytes = 128 << 10;
 
+    private readonly ConcurrentDictionary<string, bool> _measuredDirectories = new();
+
     /// <summary>Gives the space back when the disk is full, and takes it again when the disk has recovered.</summary>
     public void AdjustTo(string directory, long freeBytes, long reserveBytes)
     {
         var ballastBytes = Math.Min(MaxBytes, reserveBytes / 2);
         var freeBesideBallast = freeBytes - ballastBytes - MinFreeBytes;
+        // The start has released the file. A disk that is already within its reserve needs it back the most.
+        var isFirstMeasurement = _measuredDirectories.TryAdd(directory, true);
+        var requiredBytes = isFirstMeasurement ? ballastBytes : reserveBytes;
         if (freeBytes < MinFreeBytes)
         {
             Release(directory);
         }
-        else if (ballastBytes > 0 && freeBesideBallast > reserveBytes)
+        else if (ballastBytes > 0 && freeBesideBallast > requiredBytes)
         {
             ChangeFile(directory, path => AllocateIfMissing(path, ballastBytes));
         }
