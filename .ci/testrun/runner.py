@@ -4,6 +4,8 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
+import plan
+
 # A test that hangs is ended and named.
 HANG_TIMEOUTS = {'full': '10m', 'nightly': '85m'}
 
@@ -26,6 +28,16 @@ def build_command(job, results):
     ]
 
 
+def check_each_project_ran(job, results, log):
+    """Returns an exit code. MSBuild also succeeds if it skips a project."""
+    result_files = list(results.glob(f'{job.name}_*.trx'))
+    if len(result_files) >= len(job.projects):
+        return 0
+    with log.open('a') as output:
+        print(f'Only {len(result_files)} of {len(job.projects)} projects have results.', file=output)
+    return 1
+
+
 def run_job(job, results):
     print(f'{job.name} starts.\n', end='', flush=True)
     log = results / f'{job.name}.log'
@@ -37,6 +49,8 @@ def run_job(job, results):
     # Unlike Popen.wait, this returns the CPU time, with that of the nodes and clients that the tests have waited for.
     _, status, usage = os.wait4(process.pid, 0)
     process.returncode = os.waitstatus_to_exitcode(status)
+    if process.returncode == 0 and isinstance(job, plan.SolutionJob):
+        process.returncode = check_each_project_ran(job, results, log)
     wall_seconds = round(time.monotonic() - started)
     cpu_seconds = round(usage.ru_utime + usage.ru_stime)
     with (results / 'jobs.tsv').open('a') as table:
