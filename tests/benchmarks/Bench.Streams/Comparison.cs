@@ -144,6 +144,6 @@ internal sealed class Comparison(IReadOnlyDictionary<string, string> options)
 
     private string Needed(string option) => options.GetValueOrDefault(option) ?? throw new ArgumentException($"The option --{option} is missing.");
 
-    private double Number(string option, double usual) =>
-        options.TryGetValue(option, out var text) ? double.Parse(text, CultureInfo.InvariantCulture) : usual;
+    private double Number(string option, double defaultValue) =>
+        options.TryGetValue(option, out var text) ? double.Parse(text, CultureInfo.InvariantCulture) : defaultValue;
 }

@@ -30,10 +30,11 @@ internal static class Load
         var builder = new StreamsBuilder();
         Topologies[topology](builder);
         await using var client = MilenaClient.Connect(address);
+        var commitInterval = TimeSpan.FromMilliseconds(isOnce ? 100 : 1000);
         var options = new StreamsOptions
         {
             ExactlyOnce = isOnce,
-            CommitInterval = TimeSpan.FromMilliseconds(isOnce ? 100 : 1000),
+            CommitInterval = commitInterval,
             PurgeInterval = TimeSpan.FromSeconds(1),
             StandbyReplicas = 1,
             // The other instances must notice soon that this one was killed.

@@ -26,7 +26,8 @@ internal static class Passes
             var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             var builder = Build(topology, input, $"{application}-out", (_, _) =>
             {
-                if (seen++ == 0) Console.WriteLine("begun");
+                seen++;
+                if (seen == 1) Console.WriteLine("begun");
                 if (seen == records) done.SetResult();
             });
             var options = new StreamsOptions

@@ -24,8 +24,13 @@ const string once = "--exactly-once";
 var isOnce = args.Contains(once);
 switch (args.Where(argument => argument != once).ToArray())
 {
-    case ["compare", ..] when args[1..].Select(option => option.TrimStart('-').Split('=', 2)).ToList() is var options
-        && options.TrueForAll(option => Comparison.Options.Contains(option[0])):
+    case ["compare", ..]:
+        var options = args[1..].Select(option => option.TrimStart('-').Split('=', 2)).ToList();
+        if (!options.TrueForAll(option => Comparison.Options.Contains(option[0])))
+        {
+            return PrintUsage();
+        }
+
         return await new Comparison(options.ToDictionary(option => option[0], option => option[^1])).RunAsync();
     case ["passes", var topology, var stateMegabytes, var isExactlyOnce]:
         return await Passes.RunAsync(topology, int.Parse(stateMegabytes, null), bool.Parse(isExactlyOnce));
@@ -36,6 +41,11 @@ switch (args.Where(argument => argument != once).ToArray())
     case ["run", var address, var application, var topology, var folder]:
         return await Load.RunAsync(address, application, topology, folder, isOnce);
     default:
-        Console.Error.WriteLine(help);
-        return 2;
+        return PrintUsage();
+}
+
+int PrintUsage()
+{
+    Console.Error.WriteLine(help);
+    return 2;
 }

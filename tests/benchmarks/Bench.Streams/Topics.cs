@@ -23,8 +23,9 @@ internal static class Topics
         for (var i = 0; i < row.Others; i++)
         {
             // A table has every key before the stream begins.
-            await client.PostAsync($"{input}-others", $"key-{(isTable ? i : random.Next(row.Keys))}", ValueOf(i, 100),
-                timestamp: isTable ? Start.AddSeconds(-1) : TimeOf(i));
+            var key = isTable ? i : random.Next(row.Keys);
+            var timestamp = isTable ? Start.AddSeconds(-1) : TimeOf(i);
+            await client.PostAsync($"{input}-others", $"key-{key}", ValueOf(i, 100), timestamp: timestamp);
         }
 
         for (var i = 0; i < row.Records; i++)

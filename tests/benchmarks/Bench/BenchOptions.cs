@@ -196,7 +196,8 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
         if (!argument.StartsWith("--", StringComparison.Ordinal)) throw Wrong($"'{argument}' is no option.");
         var equals = argument.IndexOf('=');
         if (equals > 0) return (argument[..equals], argument[(equals + 1)..]);
-        if (++position >= arguments.Count)
+        position++;
+        if (position >= arguments.Count)
         {
             throw Wrong($"The option {argument} needs a value.");
         }
@@ -250,10 +251,16 @@ public sealed record BenchOptions(Command Command, string Bootstrap)
         return number;
     }
 
-    internal static double Number(string name, string value, double min, double max) =>
-        double.TryParse(value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number) && number >= min && number <= max
-            ? number
-            : throw Wrong(string.Create(CultureInfo.InvariantCulture, $"{name} takes a number from {min} to {max}, not '{value}'."));
+    internal static double Number(string name, string value, double min, double max)
+    {
+        var isNumber = double.TryParse(value, NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out var number);
+        if (isNumber && number >= min && number <= max)
+        {
+            return number;
+        }
+
+        throw Wrong(string.Create(CultureInfo.InvariantCulture, $"{name} takes a number from {min} to {max}, not '{value}'."));
+    }
 
     private static KeyValuePair<string, string> Assignment(string text)
     {

@@ -101,7 +101,7 @@ internal sealed class Broker : IDisposable
         }
     }
 
-    // What it has to say must not hide why the run failed, so it is said beside it.
+    // A failure is only printed: an exception would hide why the run failed.
     private async Task DeleteAsync(string topic)
     {
         try

@@ -62,7 +62,7 @@ internal sealed class SharedReading(BenchOptions options, Workload workload, str
             }
             catch (ClientException error)
             {
-                // What it has to say must not hide why the run failed.
+                // Only printed: an exception would hide why the run failed.
                 await Console.Error.WriteLineAsync($"bench: The share group {group} is left behind: {Broker.OneLine(error.Message)}");
             }
         }

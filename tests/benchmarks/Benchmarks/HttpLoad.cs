@@ -45,7 +45,13 @@ internal sealed class HttpLoad(int port, int connections, Func<byte[]> request) 
         var length = 0;
         while (!IsWhole(_response.AsSpan(0, length)))
         {
-            length += socket.Receive(_response.AsSpan(length)) is > 0 and var read ? read : throw new EndOfStreamException();
+            var read = socket.Receive(_response.AsSpan(length));
+            if (read <= 0)
+            {
+                throw new EndOfStreamException();
+            }
+
+            length += read;
         }
 
         // The proxy reports a record's error in the body, as a message.

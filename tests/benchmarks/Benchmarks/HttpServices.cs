@@ -105,9 +105,13 @@ internal static class HttpServices
         return $$"""{"schema":"{{JsonEncodedText.Encode(schema)}}"}""";
     }
 
-    private static byte[] Request(string path, string? body, string type) => Encoding.ASCII.GetBytes(
-        $"{(body is null ? "GET" : "POST")} {path} HTTP/1.1\r\nHost: localhost\r\nAccept: {Json}\r\n"
-            + (body is null ? "\r\n" : $"Content-Type: {type}\r\nContent-Length: {body.Length}\r\n\r\n{body}"));
+    private static byte[] Request(string path, string? body, string type)
+    {
+        var method = body is null ? "GET" : "POST";
+        var head = $"{method} {path} HTTP/1.1\r\nHost: localhost\r\nAccept: {Json}\r\n";
+        var content = body is null ? "\r\n" : $"Content-Type: {type}\r\nContent-Length: {body.Length}\r\n\r\n{body}";
+        return Encoding.ASCII.GetBytes(head + content);
+    }
 
     /// <summary>A kind of request, with the medians of its last turns.</summary>
     private sealed class Row(string name, int port, Func<byte[]> request)

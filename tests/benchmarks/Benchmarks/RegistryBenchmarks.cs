@@ -75,7 +75,7 @@ public class RegistryBenchmarks
                 $"GET {path} HTTP/1.1\r\nHost: {server.Authority}\r\nAccept: application/vnd.schemaregistry.v1+json\r\n\r\n");
             _socket.Connect(server.Host, server.Port);
             _socket.Send(request);
-            // All responds have the length of the first, which comes in one piece.
+            // All responses have the length of the first, which comes in one piece.
             var first = new byte[4096];
             var length = _socket.Receive(first);
             if (!Encoding.ASCII.GetString(first, 0, length).StartsWith("HTTP/1.1 200", StringComparison.Ordinal))

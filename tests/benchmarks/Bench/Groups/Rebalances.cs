@@ -46,7 +46,7 @@ internal sealed class Rebalances(BenchOptions options, Broker broker, Cancellati
         var members = new List<Member>();
         try
         {
-            async Task<double> TakesAsync(Action change)
+            async Task<double> TimeRebalanceAsync(Action change)
             {
                 var watch = Stopwatch.StartNew();
                 change();
@@ -55,9 +55,9 @@ internal sealed class Rebalances(BenchOptions options, Broker broker, Cancellati
             }
 
             void Add() => members.Add(new Member(options, group, topic, shares));
-            var join = await TakesAsync(() => Enumerable.Range(0, options.Members).ToList().ForEach(_ => Add()));
-            var more = await TakesAsync(Add);
-            var leave = await TakesAsync(() =>
+            var join = await TimeRebalanceAsync(() => Enumerable.Range(0, options.Members).ToList().ForEach(_ => Add()));
+            var more = await TimeRebalanceAsync(Add);
+            var leave = await TimeRebalanceAsync(() =>
             {
                 members[0].Dispose();
                 members.RemoveAt(0);

@@ -54,11 +54,18 @@ internal sealed class IdleCluster(IEnumerable<KeyValuePair<string, string>> sett
     {
         var request = new DescribeQuorumRequest { Topics = [new() { TopicName = MetadataTopic, Partitions = [new()] }] };
         var quorum = Ask<DescribeQuorumResponse>(ApiKey.DescribeQuorum, 2, request).Topics.SelectMany(topic => topic.Partitions).FirstOrDefault();
-        return _nodes.ToDictionary(
-            node => node.Id,
-            node => node.Id == quorum?.LeaderId ? QuorumPart.Leader
-                : quorum?.CurrentVoters.Any(voter => voter.ReplicaId == node.Id) == true ? QuorumPart.Voter
-                : QuorumPart.Observer);
+        return _nodes.ToDictionary(node => node.Id, GetRole);
+
+        QuorumPart GetRole(IdleNode node)
+        {
+            if (node.Id == quorum?.LeaderId)
+            {
+                return QuorumPart.Leader;
+            }
+
+            var isVoter = quorum is not null && quorum.CurrentVoters.Any(voter => voter.ReplicaId == node.Id);
+            return isVoter ? QuorumPart.Voter : QuorumPart.Observer;
+        }
     }
 
     public void Dispose() => Parallel.ForEach(_nodes, node => node.Process.Dispose());
@@ -74,7 +81,7 @@ internal sealed class IdleCluster(IEnumerable<KeyValuePair<string, string>> sett
     }
 }
 
-/// <summary>One of them, on ports that systems do not give out by themselves.</summary>
+/// <summary>A node of an <see cref="IdleCluster"/>, on ports outside the ephemeral range.</summary>
 internal sealed class IdleNode(int id)
 {
     private const string Host = "127.0.0.1";

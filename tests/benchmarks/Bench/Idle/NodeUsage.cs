@@ -6,7 +6,7 @@ namespace Milena.Bench.Idle;
 
 /// <summary>What a node has used and sent since it started, at one moment.</summary>
 /// <param name="At">A timestamp of the system's clock.</param>
-/// <param name="SwitchesOfThreads">How often each thread, by its id, gave a processor away, of its own accord or not.</param>
+/// <param name="SwitchesOfThreads">Voluntary and involuntary context switches, by thread id.</param>
 /// <param name="Sockets">What went out through each connection, by its two ends.</param>
 internal sealed record NodeUsage(
     long At, TimeSpan Cpu, IReadOnlyDictionary<string, long> SwitchesOfThreads, IReadOnlyDictionary<string, SocketCounters> Sockets, long MemoryBytes)
@@ -25,7 +25,7 @@ internal sealed record NodeUsage(
             process.WorkingSet64);
     }
 
-    /// <summary>What came to be between two moments, as numbers a second. What ended meanwhile is not counted.</summary>
+    /// <summary>The rates per second between two samples. Threads and sockets that ended meanwhile are left out.</summary>
     public NodeRates Since(NodeUsage before)
     {
         var seconds = TimeProvider.System.GetElapsedTime(before.At, At).TotalSeconds;

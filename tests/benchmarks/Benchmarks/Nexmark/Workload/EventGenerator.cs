@@ -96,11 +96,13 @@ internal sealed class EventGenerator(int count, int eventsPerSecond)
         object Bid(int id, long timeMs)
         {
             var (channel, url) = Pick(random.Next(2) == 0 ? popular : rare);
+            var auction = random.Next(2) > 0 ? Hot(auctions) : Recent(auctions, OpenAuctions);
+            var bidder = random.Next(4) > 0 ? Hot(persons) + 1 : Recent(persons, ActivePersons);
             return new
             {
                 id,
-                auction = random.Next(2) > 0 ? Hot(auctions) : Recent(auctions, OpenAuctions),
-                bidder = random.Next(4) > 0 ? Hot(persons) + 1 : Recent(persons, ActivePersons),
+                auction,
+                bidder,
                 price = Price(),
                 channel,
                 url,
