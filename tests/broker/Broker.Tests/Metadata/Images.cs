@@ -25,7 +25,7 @@ internal static class Images
 
     public static MetadataImage Of(params IMessage[] records) => MetadataImage.Empty.Apply(records);
 
-    /// <summary>Three brokers, each on the rack that its id is looked up in, none fenced.</summary>
+    /// <summary>An image with these brokers on their racks, none of them fenced.</summary>
     public static MetadataImage WithBrokers(params (int Id, string? Rack)[] brokers) =>
         Of([.. brokers.Select(broker => Broker(broker.Id, broker.Rack))]);
 
@@ -82,38 +82,68 @@ internal static class Images
         {
             0 when topics.Count > 0 => [new RemoveTopicRecord { TopicId = topics[random.Next(topics.Count)].Id }],
             1 when topics.Count > 0 => [RandomPartitionChange(topics[random.Next(topics.Count)], random)],
-            2 when brokers.Count > 0 => [new BrokerRegistrationChangeRecord
-            {
-                BrokerId = brokers[random.Next(brokers.Count)],
-                Fenced = (sbyte)random.Next(-1, 2),
-                InControlledShutdown = (sbyte)random.Next(-1, 2),
-                CordonedLogDirs = random.Next(3) == 0 ? [NewId(random)] : null,
-            }],
+            2 when brokers.Count > 0 => [RandomBrokerChange(brokers, random)],
             3 when brokers.Count > 3 => [new UnregisterBrokerRecord { BrokerId = brokers[random.Next(brokers.Count)] }],
-            4 => [Broker(random.Next(8), random.Next(3) == 0 ? null : $"rack{random.Next(3)}", random.Next(2) == 0, random.Next(1000))],
-            5 => [Config(RandomResource(topics, random), $"key{random.Next(4)}", random.Next(4) == 0 ? null : $"värde{random.Next()}")],
+            4 => [RandomBroker(random)],
+            5 => [RandomConfig(topics, random)],
             6 => [new ProducerIdsRecord { BrokerId = 1, NextProducerId = image.NextProducerId + 1000 }],
             7 => [new FeatureLevelRecord { Name = $"feature{random.Next(3)}", FeatureLevel = (short)random.Next(4) }],
             8 => [RandomRule(image, random)],
             9 => [RandomCredential(image, random)],
-            10 => [new ClientQuotaRecord
-            {
-                Entity =
-                [
-                    new() { EntityType = "user", EntityName = random.Next(3) == 0 ? null : $"user{random.Next(3)}" },
-                    .. random.Next(2) == 0 ? [] : new[] { new ClientQuotaRecord.EntityData { EntityType = "client-id", EntityName = "app" } }
-                ],
-                Key = "producer_byte_rate",
-                Value = random.Next(1, 5),
-                Remove = random.Next(3) == 0,
-            }],
+            10 => [RandomQuota(random)],
             _ => RandomTopic(random),
         };
     }
 
-    private static IMessage RandomRule(MetadataImage image, Random random) => image.Access.Rules.Count > 3
-        ? new RemoveAccessControlEntryRecord { Id = image.Access.Rules.Keys.Order().First() }
-        : new AccessControlEntryRecord
+    private static BrokerRegistrationChangeRecord RandomBrokerChange(List<int> brokers, Random random) => new()
+    {
+        BrokerId = brokers[random.Next(brokers.Count)],
+        Fenced = (sbyte)random.Next(-1, 2),
+        InControlledShutdown = (sbyte)random.Next(-1, 2),
+        CordonedLogDirs = random.Next(3) == 0 ? [NewId(random)] : null,
+    };
+
+    private static RegisterBrokerRecord RandomBroker(Random random)
+    {
+        var id = random.Next(8);
+        var rack = random.Next(3) == 0 ? null : $"rack{random.Next(3)}";
+        return Broker(id, rack, fenced: random.Next(2) == 0, epoch: random.Next(1000));
+    }
+
+    private static ConfigRecord RandomConfig(List<TopicImage> topics, Random random)
+    {
+        var resource = RandomResource(topics, random);
+        var name = $"key{random.Next(4)}";
+        var value = random.Next(4) == 0 ? null : $"värde{random.Next()}";
+        return Config(resource, name, value);
+    }
+
+    private static ClientQuotaRecord RandomQuota(Random random)
+    {
+        var user = random.Next(3) == 0 ? null : $"user{random.Next(3)}";
+        List<ClientQuotaRecord.EntityData> entity = [new() { EntityType = "user", EntityName = user }];
+        if (random.Next(2) != 0)
+        {
+            entity.Add(new() { EntityType = "client-id", EntityName = "app" });
+        }
+
+        return new ClientQuotaRecord
+        {
+            Entity = entity,
+            Key = "producer_byte_rate",
+            Value = random.Next(1, 5),
+            Remove = random.Next(3) == 0,
+        };
+    }
+
+    private static IMessage RandomRule(MetadataImage image, Random random)
+    {
+        if (image.Access.Rules.Count > 3)
+        {
+            return new RemoveAccessControlEntryRecord { Id = image.Access.Rules.Keys.Order().First() };
+        }
+
+        return new AccessControlEntryRecord
         {
             Id = NewId(random),
             ResourceType = 2,
@@ -124,22 +154,27 @@ internal static class Images
             Operation = (sbyte)random.Next(2, 9),
             PermissionType = (sbyte)random.Next(2, 4),
         };
+    }
 
     private static IMessage RandomCredential(MetadataImage image, Random random)
     {
         var user = $"user{random.Next(3)}";
         var mechanism = (sbyte)random.Next(1, 3);
-        return image.Access.Users.GetValueOrDefault(user)?[(ScramHash)mechanism] is not null && random.Next(2) == 0
-            ? new RemoveUserScramCredentialRecord { Name = user, Mechanism = mechanism }
-            : new UserScramCredentialRecord
-            {
-                Name = user,
-                Mechanism = mechanism,
-                Salt = NewId(random).ToByteArray(),
-                StoredKey = new byte[32],
-                ServerKey = new byte[32],
-                Iterations = 4096
-            };
+        var exists = image.Access.Users.GetValueOrDefault(user)?[(ScramHash)mechanism] is not null;
+        if (exists && random.Next(2) == 0)
+        {
+            return new RemoveUserScramCredentialRecord { Name = user, Mechanism = mechanism };
+        }
+
+        return new UserScramCredentialRecord
+        {
+            Name = user,
+            Mechanism = mechanism,
+            Salt = NewId(random).ToByteArray(),
+            StoredKey = new byte[32],
+            ServerKey = new byte[32],
+            Iterations = 4096
+        };
     }
 
     private static ConfigResource RandomResource(List<TopicImage> topics, Random random) => random.Next(3) switch
@@ -170,18 +205,21 @@ internal static class Images
         var index = random.Next(topic.Partitions.Length);
         var replicas = topic.Partitions[index].Replicas;
         var isr = replicas.Take(random.Next(replicas.Length + 1)).ToList();
+        var leader = isr.Count == 0 ? PartitionRegistration.NoLeader : isr[0];
         return new PartitionChangeRecord
         {
             TopicId = topic.Id,
             PartitionId = index,
             Isr = random.Next(2) == 0 ? null : isr,
-            Leader = isr.Count == 0 ? PartitionRegistration.NoLeader : isr[0],
+            Leader = leader,
             LeaderRecoveryState = (sbyte)random.Next(-1, 2),
-            AddingReplicas = random.Next(3) == 0 ? [7, 8] : null,
-            RemovingReplicas = random.Next(3) == 0 ? [replicas[0]] : null,
-            EligibleLeaderReplicas = random.Next(3) == 0 ? [.. replicas.Except(isr)] : null,
-            LastKnownElr = random.Next(3) == 0 ? [replicas[^1]] : null,
+            AddingReplicas = IncludeAtRandom([7, 8]),
+            RemovingReplicas = IncludeAtRandom([replicas[0]]),
+            EligibleLeaderReplicas = IncludeAtRandom([.. replicas.Except(isr)]),
+            LastKnownElr = IncludeAtRandom([replicas[^1]]),
         };
+
+        List<int>? IncludeAtRandom(List<int> brokers) => random.Next(3) == 0 ? brokers : null;
     }
 
     private static Guid NewId(Random random)

@@ -25,7 +25,16 @@ public class LargeBufferTests : SocketTest
         // .NET's shared pool too releases an array, after half a minute or more. So a later collection would show nothing.
         var waited = Stopwatch.StartNew();
         var collections = 0;
-        Wait.Until(() => IsCollected(buffer) || (++collections > 50 && waited.Elapsed > TimeSpan.FromSeconds(25)));
+        Wait.Until(() =>
+        {
+            if (IsCollected(buffer))
+            {
+                return true;
+            }
+
+            collections++;
+            return collections > 50 && waited.Elapsed > TimeSpan.FromSeconds(25);
+        });
         Assert.False(buffer.IsAlive);
     }
 

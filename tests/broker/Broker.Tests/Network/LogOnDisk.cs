@@ -49,7 +49,7 @@ internal sealed class LogOnDisk : IDiskErrorSink, IDisposable
         }
     }
 
-    /// <summary>The system forgets what it holds of the files: whoever reads them waits for the disk.</summary>
+    /// <summary>Evicts the segments from the page cache, so that the next read waits for the disk.</summary>
     public void EvictFromMemory()
     {
         foreach (var path in SegmentFiles)
@@ -60,7 +60,7 @@ internal sealed class LogOnDisk : IDiskErrorSink, IDisposable
         }
     }
 
-    /// <summary>All that there is, deleted as old, but for whoever still reads it.</summary>
+    /// <summary>Lets retention delete all segments. Open readers keep their files.</summary>
     public void Expire()
     {
         _time.Advance(TimeSpan.FromDays(1));

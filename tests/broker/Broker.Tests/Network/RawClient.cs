@@ -6,7 +6,7 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Network;
 
 /// <summary>Writes whatever bytes a test likes, and reads frames.</summary>
-/// <param name="secured">What lies over the client's own stream; null for nothing.</param>
+/// <param name="secured">The TLS stream over the connection; null for plaintext.</param>
 internal sealed class RawClient(TcpClient client, Stream? secured = null) : IDisposable
 {
     private readonly Stream _stream = secured ?? client.GetStream();
@@ -49,17 +49,21 @@ internal sealed class RawClient(TcpClient client, Stream? secured = null) : IDis
         using var timeout = new CancellationTokenSource(Wait.Timeout);
         var buffer = new byte[64 * 1024];
         var count = 0L;
-        while (await _stream.ReadAsync(buffer, timeout.Token) is var read and > 0)
+        while (true)
         {
+            var read = await _stream.ReadAsync(buffer, timeout.Token);
+            if (read <= 0)
+            {
+                return count;
+            }
+
             count += read;
         }
-
-        return count;
     }
 
     public static int CorrelationIdOf(byte[] frame) => BinaryPrimitives.ReadInt32BigEndian(frame);
 
-    /// <summary>Closes so that the server's system learns that nobody reads any more, with what it has sent still on the way.</summary>
+    /// <summary>Closes with a TCP reset, while the server's bytes are still in flight.</summary>
     public void Reset()
     {
         client.LingerState = new LingerOption(enable: true, 0);

@@ -7,7 +7,7 @@ namespace Milena.Broker.Tests.Network;
 /// <summary>Records that are sent from their file, and records that are copied, for the same clients.</summary>
 public class RecordsWriterTests : SocketTest
 {
-    /// <summary>The last one whose responds have the plain header.</summary>
+    /// <summary>The last version whose response header has no tagged fields.</summary>
     private const short FetchVersion = 11;
 
     private const int LargeBatches = 48;

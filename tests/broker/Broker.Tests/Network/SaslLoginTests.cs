@@ -193,7 +193,7 @@ public class SaslLoginTests : SocketTest
         return Frames.Decode<SaslAuthenticateResponse>(ApiKey.SaslAuthenticate, 2, id + 1, await client.ReadFrameAsync());
     }
 
-    /// <summary>None is right.</summary>
+    /// <summary>Rejects every password, and counts the attempts.</summary>
     private sealed class CountedPasswords : IPasswords
     {
         private int _count;

@@ -35,7 +35,7 @@ internal sealed class Server : IAsyncDisposable
     public ParkingDispatcher Dispatcher { get; }
 
     /// <param name="settings">
-    /// The usual ones where nothing is said, but that no connection is closed as idle: its clock runs faster than what clients do.
+    /// Null for the defaults without an idle timeout, because the server's clock runs faster than its clients.
     /// </param>
     public static Task<Server> StartAsync(
         NetworkSettings? settings = null, ConnectionLimits? limits = null, ILoggerFactory? logs = null, bool open = true) =>

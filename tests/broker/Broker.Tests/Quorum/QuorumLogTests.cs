@@ -121,7 +121,8 @@ public sealed class QuorumLogTests : IDiskErrorSink
             var left = random.Next(40);
             disk.Fault = (_, _) =>
             {
-                if (left-- <= 0)
+                left--;
+                if (left < 0)
                 {
                     throw new IOException("The machine is gone.");
                 }

@@ -110,16 +110,25 @@ internal sealed class QuorumNode : IMetadataLogListener, IDiskErrorSink, IAsyncD
     /// <inheritdoc cref="WhenAsync(IEnumerable{QuorumNode}, Func{bool}, string)"/>
     public Task WhenAsync(Func<bool> holds, string what) => WhenAsync([this], holds, what);
 
-    /// <summary>The one that all of them follow: while one does not, it may yet elect another.</summary>
+    /// <summary>Waits for a leader that all these nodes follow. Until then, one of them may start another election.</summary>
     public static async Task<QuorumNode> LeaderAsync(params QuorumNode[] nodes)
     {
         QuorumNode? leader = null;
-        await WhenAsync(
-            nodes,
-            () => (leader = nodes.FirstOrDefault(node => node.LeadsInEpoch > 0)) is { LeadsInEpoch: var epoch }
-                && nodes.All(node => node.Log!.Status is var status && (status.LeaderId, status.Epoch) == (leader.Id, epoch)),
-            "a leader that all follow");
+        await WhenAsync(nodes, TryFindCommonLeader, "a leader that all follow");
         return leader!;
+
+        bool TryFindCommonLeader()
+        {
+            leader = nodes.FirstOrDefault(node => node.LeadsInEpoch > 0);
+            if (leader is null)
+            {
+                return false;
+            }
+
+            var epoch = leader.LeadsInEpoch;
+            var statuses = nodes.Select(node => node.Log!.Status);
+            return statuses.All(status => status.LeaderId == leader.Id && status.Epoch == epoch);
+        }
     }
 
     public ValueTask DisposeAsync() => Log?.AbandonAsync() ?? Transport.DisposeAsync();

@@ -199,14 +199,22 @@ public sealed class VoterChangeTests
         }
 
         Case("another cluster", ErrorCode.InconsistentClusterId, request => request.ClusterId = "another");
-        Case("another cluster before all else", ErrorCode.InconsistentClusterId, request => (request.ClusterId, request.VoterId) = ("another", -1));
+        Case("another cluster before all else", ErrorCode.InconsistentClusterId, request =>
+        {
+            request.ClusterId = "another";
+            request.VoterId = -1;
+        });
         Case("no id", ErrorCode.InvalidRequest, request => request.VoterId = -1);
         Case("no directory", ErrorCode.InvalidRequest, request => request.VoterDirectoryId = Guid.Empty);
         Case("no address", ErrorCode.InvalidRequest, request => request.Listeners.Clear());
         Case("no address under the quorum's name", ErrorCode.InvalidRequest, request => request.Listeners[0].Name = "OTHER");
         Case("an empty host", ErrorCode.InvalidRequest, request => request.Listeners[0].Host = "");
         Case("port 0", ErrorCode.InvalidRequest, request => request.Listeners[0].Port = 0);
-        Case("a voter's id", ErrorCode.DuplicateVoter, request => (request.VoterId, request.VoterDirectoryId) = (2, KeyOf(2).DirectoryId));
+        Case("a voter's id", ErrorCode.DuplicateVoter, request =>
+        {
+            request.VoterId = 2;
+            request.VoterDirectoryId = KeyOf(2).DirectoryId;
+        });
         Case("a voter's id with another directory", ErrorCode.DuplicateVoter, request => request.VoterId = 2);
         return cases;
     }

@@ -22,7 +22,7 @@ internal sealed class Ticket(int number, IRequestMessage request, short apiKey, 
 }
 
 /// <summary>
-/// Drives a coordinator in virtual time. Requests and responds pass through their codecs, a request's bytes are overwritten after the call, and
+/// Drives a coordinator in virtual time. Requests and responses pass through their codecs, a request's bytes are overwritten after the call, and
 /// every record is written to a log and read from there into a second coordinator, which must then agree with the first.
 /// </summary>
 internal sealed class GroupHarness
@@ -104,8 +104,14 @@ internal sealed class GroupHarness
     public void Advance(TimeSpan time)
     {
         var until = Now + time;
-        while (_timers.Count > 0 && _timers.MinBy(timer => timer.Value) is var (name, due) && due <= until)
+        while (_timers.Count > 0)
         {
+            var (name, due) = _timers.MinBy(timer => timer.Value);
+            if (due > until)
+            {
+                break;
+            }
+
             Now = due > Now ? due : Now;
             _timers.Remove(name);
             Fire(name);

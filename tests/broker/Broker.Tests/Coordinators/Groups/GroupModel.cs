@@ -28,7 +28,7 @@ internal sealed class GroupModel
 
     public int Offsets => _offsets.Count;
 
-    /// <summary>A static member is one through all its ids.</summary>
+    /// <summary>A static member keeps its identity when its member id changes.</summary>
     public static string IdentityOf(string memberId) =>
         memberId.StartsWith("static", StringComparison.Ordinal) ? memberId[..memberId.IndexOf('-', StringComparison.Ordinal)] : memberId;
 

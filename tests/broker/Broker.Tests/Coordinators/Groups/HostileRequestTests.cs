@@ -3,7 +3,7 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Coordinators.Groups;
 
-/// <summary>Requests that make no sense, in every version: responded or parked, never an exception, and the log still says what is.</summary>
+/// <summary>Nonsensical requests in every version are answered or parked. None throws, and the log matches the live state.</summary>
 public sealed class HostileRequestTests
 {
     private const int Requests = 4_000;
@@ -51,72 +51,101 @@ public sealed class HostileRequestTests
     {
         public (IRequestMessage Request, short Version) Next() => random.Next(12) switch
         {
-            < 3 => Join(),
-            3 => Versioned(5, version => new SyncGroupRequest
-            {
-                GroupId = Group(),
-                GenerationId = Generation(),
-                MemberId = Member(),
-                GroupInstanceId = version >= 3 ? Nullable() : null,
-                ProtocolType = Nullable(),
-                ProtocolName = Nullable(),
-                Assignments = Many(() => new SyncGroupRequest.SyncGroupRequestAssignment { MemberId = Member(), Assignment = Pick(Bytes) }),
-            }),
-            4 => Versioned(4, version => new HeartbeatRequest
-            {
-                GroupId = Group(),
-                GenerationId = Generation(),
-                MemberId = Member(),
-                GroupInstanceId = version >= 3 ? Nullable() : null,
-            }),
-            5 => Versioned(5, version => new LeaveGroupRequest
-            {
-                GroupId = Group(),
-                MemberId = version < 3 ? Member() : "",
-                Members = version < 3 ? [] : Many(() => new LeaveGroupRequest.MemberIdentity { MemberId = Member(), GroupInstanceId = Nullable() }),
-            }),
-            6 or 7 => Commit(),
-            8 => Fetch(),
-            9 => (new OffsetDeleteRequest
-            {
-                GroupId = Group(),
-                Topics = Many(() => new OffsetDeleteRequest.OffsetDeleteRequestTopic
-                {
-                    Name = Short(),
-                    Partitions = Many(() => new OffsetDeleteRequest.OffsetDeleteRequestPartition { PartitionIndex = Pick(Numbers) }),
-                }),
-            }, 0),
+            < 3 => Versioned(9, CreateJoin),
+            3 => Versioned(5, CreateSync),
+            4 => Versioned(4, CreateHeartbeat),
+            5 => Versioned(5, CreateLeave),
+            6 or 7 => Versioned(9, CreateCommit, lowest: 2),
+            8 => Versioned(9, CreateFetch, lowest: 1),
+            9 => (CreateOffsetDelete(), 0),
             10 => Versioned(6, _ => new DescribeGroupsRequest { Groups = Many(Group) }),
-            _ => random.Next(3) == 0
-                ? Versioned(2, _ => new DeleteGroupsRequest { GroupsNames = Many(Group) })
-                : Versioned(5, version => new ListGroupsRequest
-                {
-                    StatesFilter = version >= 4 ? Many(Short) : [],
-                    TypesFilter = version >= 5 ? Many(Short) : [],
-                }),
+            _ => CreateDeleteOrList(),
         };
 
-        private (IRequestMessage Request, short Version) Join() => Versioned(9, version => new JoinGroupRequest
+        private SyncGroupRequest CreateSync(short version) => new()
+        {
+            GroupId = Group(),
+            GenerationId = Generation(),
+            MemberId = Member(),
+            GroupInstanceId = PickInstanceId(version, firstVersion: 3),
+            ProtocolType = Nullable(),
+            ProtocolName = Nullable(),
+            Assignments = Many(() => new SyncGroupRequest.SyncGroupRequestAssignment { MemberId = Member(), Assignment = Pick(Bytes) }),
+        };
+
+        private HeartbeatRequest CreateHeartbeat(short version) => new()
+        {
+            GroupId = Group(),
+            GenerationId = Generation(),
+            MemberId = Member(),
+            GroupInstanceId = PickInstanceId(version, firstVersion: 3),
+        };
+
+        private LeaveGroupRequest CreateLeave(short version)
+        {
+            if (version < 3)
+            {
+                return new() { GroupId = Group(), MemberId = Member(), Members = [] };
+            }
+
+            return new()
+            {
+                GroupId = Group(),
+                MemberId = "",
+                Members = Many(() => new LeaveGroupRequest.MemberIdentity { MemberId = Member(), GroupInstanceId = Nullable() }),
+            };
+        }
+
+        private OffsetDeleteRequest CreateOffsetDelete() => new()
+        {
+            GroupId = Group(),
+            Topics = Many(() => new OffsetDeleteRequest.OffsetDeleteRequestTopic
+            {
+                Name = Short(),
+                Partitions = Many(() => new OffsetDeleteRequest.OffsetDeleteRequestPartition { PartitionIndex = Pick(Numbers) }),
+            }),
+        };
+
+        private (IRequestMessage Request, short Version) CreateDeleteOrList()
+        {
+            if (random.Next(3) == 0)
+            {
+                return Versioned(2, _ => new DeleteGroupsRequest { GroupsNames = Many(Group) });
+            }
+
+            return Versioned(5, CreateListGroups);
+        }
+
+        private ListGroupsRequest CreateListGroups(short version)
+        {
+            var states = version >= 4 ? Many(Short) : [];
+            var types = version >= 5 ? Many(Short) : [];
+            return new() { StatesFilter = states, TypesFilter = types };
+        }
+
+        private JoinGroupRequest CreateJoin(short version) => new()
         {
             GroupId = Group(),
             SessionTimeoutMs = Pick(Numbers),
             RebalanceTimeoutMs = Pick(Numbers),
             MemberId = random.Next(2) == 0 ? "" : Member(),
-            GroupInstanceId = version >= 5 ? Nullable() : null,
-            ProtocolType = random.Next(4) == 0 ? Short() : "consumer",
-            Protocols = Many(() => new JoinGroupRequest.JoinGroupRequestProtocol
-            {
-                Name = random.Next(2) == 0 ? "range" : Short(),
-                Metadata = Pick(Bytes),
-            }),
-        });
+            GroupInstanceId = PickInstanceId(version, firstVersion: 5),
+            ProtocolType = PickProtocolType(),
+            Protocols = Many(CreateProtocol),
+        };
 
-        private (IRequestMessage Request, short Version) Commit() => Versioned(9, version => new OffsetCommitRequest
+        private JoinGroupRequest.JoinGroupRequestProtocol CreateProtocol() => new()
+        {
+            Name = random.Next(2) == 0 ? "range" : Short(),
+            Metadata = Pick(Bytes),
+        };
+
+        private OffsetCommitRequest CreateCommit(short version) => new()
         {
             GroupId = Group(),
             GenerationIdOrMemberEpoch = Generation(),
             MemberId = Member(),
-            GroupInstanceId = version >= 7 ? Nullable() : null,
+            GroupInstanceId = PickInstanceId(version, firstVersion: 7),
             RetentionTimeMs = version <= 4 ? Pick(LongNumbers) : -1,
             Topics = Many(() => new OffsetCommitRequest.OffsetCommitRequestTopic
             {
@@ -129,34 +158,39 @@ public sealed class HostileRequestTests
                     CommittedMetadata = Nullable(),
                 }),
             }),
-        }, lowest: 2);
+        };
 
-        private (IRequestMessage Request, short Version) Fetch()
+        private OffsetFetchRequest CreateFetch(short version)
         {
-            var version = (short)random.Next(1, 10);
-            return version >= 8
-                ? (new OffsetFetchRequest
+            if (version >= 8)
+            {
+                return new() { Groups = Many(CreateFetchGroup) };
+            }
+
+            return new()
+            {
+                GroupId = Group(),
+                Topics = version >= 2 && random.Next(2) == 0 ? null : Many(() => new OffsetFetchRequest.OffsetFetchRequestTopic
                 {
-                    Groups = Many(() => new OffsetFetchRequest.OffsetFetchRequestGroup
-                    {
-                        GroupId = Group(),
-                        Topics = random.Next(2) == 0 ? null : Many(() => new OffsetFetchRequest.OffsetFetchRequestTopics
-                        {
-                            Name = Short(),
-                            PartitionIndexes = Many(() => Pick(Numbers)),
-                        }),
-                    }),
-                }, version)
-                : (new OffsetFetchRequest
-                {
-                    GroupId = Group(),
-                    Topics = version >= 2 && random.Next(2) == 0 ? null : Many(() => new OffsetFetchRequest.OffsetFetchRequestTopic
-                    {
-                        Name = Short(),
-                        PartitionIndexes = Many(() => Pick(Numbers)),
-                    }),
-                }, version);
+                    Name = Short(),
+                    PartitionIndexes = Many(() => Pick(Numbers)),
+                }),
+            };
         }
+
+        private OffsetFetchRequest.OffsetFetchRequestGroup CreateFetchGroup() => new()
+        {
+            GroupId = Group(),
+            Topics = random.Next(2) == 0 ? null : Many(() => new OffsetFetchRequest.OffsetFetchRequestTopics
+            {
+                Name = Short(),
+                PartitionIndexes = Many(() => Pick(Numbers)),
+            }),
+        };
+
+        private string? PickInstanceId(short version, short firstVersion) => version >= firstVersion ? Nullable() : null;
+
+        private string PickProtocolType() => random.Next(4) == 0 ? Short() : "consumer";
 
         private (IRequestMessage Request, short Version) Versioned(short highest, Func<short, IRequestMessage> make, short lowest = 0)
         {

@@ -114,14 +114,20 @@ internal sealed class LossyMember(GroupHarness harness, string protocol, string 
 
     private Response ConsumerHeartbeat(bool sendsAll, List<int>? owned)
     {
+        var rebalanceTimeoutMs = sendsAll ? RebalanceTimeoutMs : -1;
         var request = new ConsumerGroupHeartbeatRequest
         {
             GroupId = Group,
             MemberId = id,
             MemberEpoch = _epoch,
-            RebalanceTimeoutMs = sendsAll ? RebalanceTimeoutMs : -1,
+            RebalanceTimeoutMs = rebalanceTimeoutMs,
             SubscribedTopicNames = sendsAll ? [Topic] : null,
-            TopicPartitions = owned is null ? null : owned.Count == 0 ? [] : [new() { TopicId = TestCluster.IdOf(Topic), Partitions = owned }],
+            TopicPartitions = owned switch
+            {
+                null => null,
+                [] => [],
+                _ => [new() { TopicId = TestCluster.IdOf(Topic), Partitions = owned }],
+            },
         };
         var response = harness.Send(request, 1).Respond<ConsumerGroupHeartbeatResponse>();
         var assignment = response.Assignment?.TopicPartitions.SelectMany(topic => topic.Partitions);

@@ -8,17 +8,23 @@ public sealed class MembershipTests
 {
     private readonly GroupHarness _harness = new();
 
-    private LeaveGroupResponse Leave(short version, params (string MemberId, string? InstanceId)[] members) => _harness.Send(
-        new LeaveGroupRequest
+    private LeaveGroupResponse Leave(short version, params (string MemberId, string? InstanceId)[] members)
+    {
+        var request = new LeaveGroupRequest { GroupId = "group", MemberId = "", Members = [] };
+        if (version < 3)
         {
-            GroupId = "group",
-            MemberId = version < 3 ? members[0].MemberId : "",
-            Members = version < 3 ? [] : [.. members.Select(member => new LeaveGroupRequest.MemberIdentity
+            request.MemberId = members[0].MemberId;
+        }
+        else
+        {
+            foreach (var (memberId, instanceId) in members)
             {
-                MemberId = member.MemberId, GroupInstanceId = member.InstanceId,
-            })],
-        },
-        version).Respond<LeaveGroupResponse>();
+                request.Members.Add(new() { MemberId = memberId, GroupInstanceId = instanceId });
+            }
+        }
+
+        return _harness.Send(request, version).Respond<LeaveGroupResponse>();
+    }
 
     [Fact]
     public void A_heartbeat_keeps_the_session_and_silence_ends_it()

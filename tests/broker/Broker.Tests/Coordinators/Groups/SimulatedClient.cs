@@ -6,7 +6,7 @@ namespace Milena.Broker.Tests.Coordinators.Groups;
 /// <summary>A client that joins, works, changes its mind, leaves and crashes by chance, and otherwise does what clients do.</summary>
 internal sealed class SimulatedClient(GroupHarness harness, Random random, GroupModel model, string group, string? instanceId)
 {
-    /// <summary>Below lie the whims to leave and to subscribe again.</summary>
+    /// <summary>Lower draws make the client leave or change its subscription.</summary>
     private const int FirstCalmWhim = 2;
 
     private GroupMemberClient _member = New(harness, random, group, instanceId);
@@ -28,14 +28,14 @@ internal sealed class SimulatedClient(GroupHarness harness, Random random, Group
         }
         else
         {
-            Behave(lowestWhim: 0);
+            Behave(lowestDraw: 0);
         }
     }
 
     /// <summary>Does one thing that a client does which neither crashes nor leaves nor changes its mind.</summary>
-    public void Behave() => Behave(lowestWhim: FirstCalmWhim);
+    public void Behave() => Behave(lowestDraw: FirstCalmWhim);
 
-    private void Behave(int lowestWhim)
+    private void Behave(int lowestDraw)
     {
         if (_pending is { HasResponse: true } responded)
         {
@@ -44,7 +44,7 @@ internal sealed class SimulatedClient(GroupHarness harness, Random random, Group
         }
         else if (_pending is null)
         {
-            Work(lowestWhim);
+            Work(lowestDraw);
         }
     }
 
@@ -61,11 +61,13 @@ internal sealed class SimulatedClient(GroupHarness harness, Random random, Group
     {
         SessionTimeoutMs = random.Next(6_000, 20_000),
         RebalanceTimeoutMs = random.Next(1_000, 30_000),
-        Topics = random.Next(4) == 0 ? ["orders", "payments"] : ["orders"],
+        Topics = PickTopics(random),
         Version = instanceId is null && random.Next(5) == 0 ? (short)3 : GroupMemberClient.JoinVersion,
     };
 
-    private void Work(int lowestWhim)
+    private static string[] PickTopics(Random random) => random.Next(4) == 0 ? ["orders", "payments"] : ["orders"];
+
+    private void Work(int lowestDraw)
     {
         if (_member.Generation < 0)
         {
@@ -79,7 +81,7 @@ internal sealed class SimulatedClient(GroupHarness harness, Random random, Group
             return;
         }
 
-        switch (random.Next(lowestWhim, 100))
+        switch (random.Next(lowestDraw, 100))
         {
             case 0:
                 Reset(_member.Leave());

@@ -159,11 +159,12 @@ public sealed class StaticMemberTests
     [Fact]
     public void A_rebalance_that_only_absent_static_members_could_join_is_postponed_until_their_sessions_end()
     {
-        var clients = Scenes.Stable(_harness, 2, index => new GroupMemberClient(_harness, instanceId: index == 0 ? "instance" : null)
-        {
-            SessionTimeoutMs = 60_000,
-            RebalanceTimeoutMs = index == 0 ? 0 : 5_000,
-        });
+        GroupMemberClient[] members =
+        [
+            new(_harness, instanceId: "instance") { SessionTimeoutMs = 60_000, RebalanceTimeoutMs = 0 },
+            new(_harness) { SessionTimeoutMs = 60_000, RebalanceTimeoutMs = 5_000 },
+        ];
+        var clients = Scenes.Stable(_harness, 2, index => members[index]);
         var dynamicMember = clients.Single(client => client.InstanceId is null);
         Assert.Equal(ErrorCode.None, dynamicMember.Leave());
         _harness.Advance(TimeSpan.FromSeconds(30));

@@ -28,9 +28,15 @@ public sealed class SyncGroupTests
             GroupId = client.Group,
             GenerationId = client.Generation,
             MemberId = client.MemberId,
-            ProtocolType = version >= 5 ? "consumer" : null,
-            ProtocolName = version >= 5 ? "range" : null,
+            ProtocolType = null,
+            ProtocolName = null,
         };
+        if (version >= 5)
+        {
+            request.ProtocolType = "consumer";
+            request.ProtocolName = "range";
+        }
+
         change?.Invoke(request);
         return _harness.Send(request, version).Respond<SyncGroupResponse>();
     }

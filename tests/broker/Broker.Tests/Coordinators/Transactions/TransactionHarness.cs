@@ -98,8 +98,14 @@ internal sealed class TransactionHarness
     public void Advance(TimeSpan time)
     {
         var until = Now + time;
-        while (_timers.Count > 0 && _timers.MinBy(timer => timer.Value) is var (name, due) && due <= until)
+        while (_timers.Count > 0)
         {
+            var (name, due) = _timers.MinBy(timer => timer.Value);
+            if (due > until)
+            {
+                break;
+            }
+
             Now = due > Now ? due : Now;
             _timers.Remove(name);
             Live.TimerFired(name, Now, _effects);

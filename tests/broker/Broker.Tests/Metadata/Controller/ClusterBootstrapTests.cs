@@ -48,15 +48,15 @@ public sealed class ClusterBootstrapTests
     {
         var image = Images.Of(Images.Broker(1001), Images.Topic("orders", Images.Orders), Images.Partition(Images.Orders, 0, 1001, 1002));
         var context = Decisions.Context() with { IsVoter = id => id == 1003 };
-        Assert.Equal(1004, Ask(Images.Orders));
-        Assert.Equal(1004, Ask(Images.Orders));
+        Assert.Equal(1004, RequestNodeId(Images.Orders));
+        Assert.Equal(1004, RequestNodeId(Images.Orders));
 
         image = image.Apply(Images.Broker(1004), new UnregisterBrokerRecord { BrokerId = 1004 });
         image = Images.Of([.. ImageRecords.Of(image)]);
-        Assert.Equal(1005, Ask(Images.Payments));
-        Assert.Equal(1004, Ask(Images.Orders));
+        Assert.Equal(1005, RequestNodeId(Images.Payments));
+        Assert.Equal(1004, RequestNodeId(Images.Orders));
 
-        long Ask(Guid directory)
+        long RequestNodeId(Guid directory)
         {
             var decision = NodeIdDecision.Decide(image, NodeIdDecision.Request(directory), context);
             image = image.Apply([.. decision.Records]);

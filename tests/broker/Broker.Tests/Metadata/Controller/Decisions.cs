@@ -5,7 +5,7 @@ namespace Milena.Broker.Tests.Metadata.Controller;
 
 internal static class Decisions
 {
-    /// <summary>Chance and ids that are the same in each run.</summary>
+    /// <summary>Its random numbers and ids are the same in each run.</summary>
     public static ControllerContext Context(StaticSettings? settings = null)
     {
         var random = new Random(1);

@@ -167,7 +167,8 @@ public sealed class SnapshotTests
             var left = random.Next(12);
             disk.Fault = (_, _) =>
             {
-                if (left-- <= 0)
+                left--;
+                if (left < 0)
                 {
                     throw new IOException("The machine is gone.");
                 }

@@ -23,7 +23,7 @@ internal sealed class Observations
         var leadership = replica.Leadership;
         var acknowledged = Of(_acknowledged, replica.TopicPartition);
         var consumed = Of(_consumed, replica.TopicPartition);
-        // Who hears late that it led once, and leads no more, need not hold what was acknowledged since.
+        // A broker that learns late of a past leadership need not hold the records that were acknowledged since.
         if (leadership.IsLeader && node.LastElected(replica.TopicPartition) == leadership.Epoch)
         {
             Check(replica, acknowledged, consumed, $"broker {node.Id} leads in epoch {leadership.Epoch} and");

@@ -251,11 +251,17 @@ public sealed class ConsumerHeartbeatTests
         Assert.Equal(GroupState.Stable, _harness.Group("group").State);
     }
 
-    private ErrorCode Commit(string memberId, int epoch, short version, int partition = 0) => Assert.Single(Assert.Single(_harness.Send(new OffsetCommitRequest
+    private ErrorCode Commit(string memberId, int epoch, short version, int partition = 0)
     {
-        GroupId = "group",
-        MemberId = memberId,
-        GenerationIdOrMemberEpoch = epoch,
-        Topics = [new() { Name = "a", Partitions = [new() { PartitionIndex = partition, CommittedOffset = 5 }] }],
-    }, version).Respond<OffsetCommitResponse>().Topics).Partitions).ErrorCode;
+        var request = new OffsetCommitRequest
+        {
+            GroupId = "group",
+            MemberId = memberId,
+            GenerationIdOrMemberEpoch = epoch,
+            Topics = [new() { Name = "a", Partitions = [new() { PartitionIndex = partition, CommittedOffset = 5 }] }],
+        };
+        var response = _harness.Send(request, version).Respond<OffsetCommitResponse>();
+        var topic = Assert.Single(response.Topics);
+        return Assert.Single(topic.Partitions).ErrorCode;
+    }
 }

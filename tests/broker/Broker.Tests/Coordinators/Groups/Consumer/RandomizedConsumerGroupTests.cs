@@ -5,7 +5,8 @@ using Milena.Support;
 namespace Milena.Broker.Tests.Coordinators.Groups.Consumer;
 
 /// <summary>
-/// Consumers that come, go, crash and miss responds by chance, on a seed that a failure names; topics that grow; coordinators that fail over.
+/// Consumers join, leave, crash and lose responses at random, while topics grow and coordinators fail over.
+/// A failure names its seed.
 /// </summary>
 /// <remarks>The harness replays each record into a second coordinator, which must agree with the first after each step.</remarks>
 [Trait("Set", "Full")]
@@ -27,11 +28,19 @@ public sealed class RandomizedConsumerGroupTests
         var random = new Random(seed);
         var harness = new GroupHarness(seed: seed) { Cluster = TestCluster.With(("a", 7), ("b", 3)) };
         var next = 0;
-        var consumers = Enumerable.Range(0, 2 + (seed % 7)).Select(index => new SimulatedConsumer(harness, "group", $"m{next++}", index % 3 == 1 ? $"static{index}" : null)
+        var consumers = new List<SimulatedConsumer>();
+        var consumerCount = 2 + (seed % 7);
+        for (var index = 0; index < consumerCount; index++)
         {
-            Topics = seed % 2 == 0 ? ["a", "b"] : [.. TopicNames.Where(_ => random.Next(2) == 0).DefaultIfEmpty("a")],
-            Assignor = seed % 3 == 0 ? "range" : null,
-        }).ToList();
+            var instanceId = index % 3 == 1 ? $"static{index}" : null;
+            string[] topics = seed % 2 == 0 ? ["a", "b"] : [.. TopicNames.Where(_ => random.Next(2) == 0).DefaultIfEmpty("a")];
+            consumers.Add(new SimulatedConsumer(harness, "group", $"m{next++}", instanceId)
+            {
+                Topics = topics,
+                Assignor = seed % 3 == 0 ? "range" : null,
+            });
+        }
+
         var groupEpoch = 0;
         for (var step = 0; step < Steps; step++)
         {

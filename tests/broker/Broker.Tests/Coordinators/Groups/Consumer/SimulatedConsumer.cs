@@ -44,28 +44,7 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
     public ConsumerGroupHeartbeatResponse Heartbeat(bool isResponseLost = false, bool saysAll = false)
     {
         saysAll |= !IsMember || _lostResponse;
-        var request = new ConsumerGroupHeartbeatRequest
-        {
-            GroupId = group,
-            MemberId = Id,
-            MemberEpoch = IsMember ? Epoch : 0,
-            InstanceId = instanceId,
-            RebalanceTimeoutMs = saysAll ? 30_000 : -1,
-            SubscribedTopicNames = saysAll || _hasSubscribed ? [.. Topics] : null,
-            SubscribedTopicRegex = saysAll || _hasSubscribed ? Pattern ?? "" : null,
-            ServerAssignor = saysAll ? Assignor : null,
-            TopicPartitions = saysAll || _hasNews
-                ?
-                [
-                    .. Owned.GroupBy(entry => entry.Topic).Select(
-                        topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsStruct
-                        {
-                            TopicId = topic.Key, Partitions = [.. topic.Select(entry => entry.Partition)]
-                        })
-                ]
-                : null,
-        };
-        var response = harness.Send(request, 1).Respond<ConsumerGroupHeartbeatResponse>();
+        var response = harness.Send(BuildHeartbeat(saysAll), 1).Respond<ConsumerGroupHeartbeatResponse>();
         LastHeard = harness.Now;
         _lostResponse = isResponseLost;
         if (!isResponseLost)
@@ -110,6 +89,46 @@ internal sealed class SimulatedConsumer(GroupHarness harness, string group, stri
         Forget();
         Id = newId;
         _highest = 0;
+    }
+
+    private ConsumerGroupHeartbeatRequest BuildHeartbeat(bool sendsAllFields)
+    {
+        var request = new ConsumerGroupHeartbeatRequest
+        {
+            GroupId = group,
+            MemberId = Id,
+            MemberEpoch = IsMember ? Epoch : 0,
+            InstanceId = instanceId,
+            RebalanceTimeoutMs = -1,
+            SubscribedTopicNames = null,
+            SubscribedTopicRegex = null,
+            ServerAssignor = null,
+            TopicPartitions = null,
+        };
+        if (sendsAllFields)
+        {
+            request.RebalanceTimeoutMs = 30_000;
+            request.ServerAssignor = Assignor;
+        }
+
+        if (sendsAllFields || _hasSubscribed)
+        {
+            request.SubscribedTopicNames = [.. Topics];
+            request.SubscribedTopicRegex = Pattern ?? "";
+        }
+
+        if (sendsAllFields || _hasNews)
+        {
+            var ownedByTopic = Owned.GroupBy(entry => entry.Topic)
+                .Select(topic => new ConsumerGroupHeartbeatRequest.TopicPartitionsStruct
+                {
+                    TopicId = topic.Key,
+                    Partitions = [.. topic.Select(entry => entry.Partition)],
+                });
+            request.TopicPartitions = [.. ownedByTopic];
+        }
+
+        return request;
     }
 
     private void Forget()

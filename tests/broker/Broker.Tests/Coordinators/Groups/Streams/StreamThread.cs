@@ -54,7 +54,8 @@ internal sealed class StreamThread(GroupHarness harness, string id, string? proc
         _endpointEpoch = response.EndpointInformationEpoch;
         if (response.ActiveTasks is not null)
         {
-            (Active, Standby) = (Names(response.ActiveTasks), Names(response.StandbyTasks!));
+            Active = Names(response.ActiveTasks);
+            Standby = Names(response.StandbyTasks!);
         }
 
         return response;
@@ -76,14 +77,18 @@ internal sealed class StreamThread(GroupHarness harness, string id, string? proc
         request.EndpointInformationEpoch = _endpointEpoch;
         if (Epoch == 0)
         {
-            (request.Topology, request.ProcessId, request.RebalanceTimeoutMs) = (Topology, Process, 20_000);
+            request.Topology = Topology;
+            request.ProcessId = Process;
+            request.RebalanceTimeoutMs = 20_000;
             request.UserEndpoint = Port is { } port ? new() { Host = "host", Port = port } : null;
             request.ClientTags = [new() { Key = "zone", Value = "a" }];
         }
 
         if (Epoch == 0 || _mustReport)
         {
-            (request.ActiveTasks, request.StandbyTasks, request.WarmupTasks) = (Ids(Active), Ids(Standby), []);
+            request.ActiveTasks = Ids(Active);
+            request.StandbyTasks = Ids(Standby);
+            request.WarmupTasks = [];
         }
 
         return request;

@@ -128,7 +128,11 @@ public sealed class StreamsGroupMembershipTests
     {
         var one = Joined("one");
         var two = Joined("two");
-        one.Beat(request => (request.MemberEpoch, request.ShutdownApplication) = (-1, true));
+        one.Beat(request =>
+        {
+            request.MemberEpoch = -1;
+            request.ShutdownApplication = true;
+        });
         Assert.Equal([StreamsStatus.ShutdownApplication], StreamThread.StatusOf(two.Beat()));
         two.Leave();
         Assert.Empty(one.Beat().Status!);

@@ -14,7 +14,12 @@ internal sealed class BalancedCluster
     private PreferredLeaderRestorer _returns;
     private TimeSpan _now;
 
-    private BalancedCluster(MetadataImage image) => (Image, _balancer, _returns) = (image, New(), NewReturns());
+    private BalancedCluster(MetadataImage image)
+    {
+        Image = image;
+        _balancer = New();
+        _returns = NewReturns();
+    }
 
     public MetadataImage Image { get; private set; }
 
@@ -23,7 +28,7 @@ internal sealed class BalancedCluster
     public IEnumerable<(TopicImage Topic, int Index, PartitionRegistration Partition)> UnderWay =>
         Image.All().Where(entry => Reassignment.IsInProgress(entry.Partition));
 
-    /// <summary>So many brokers with topics on the first three; whoever comes counts at once.</summary>
+    /// <summary>The topics are on the first three brokers. A broker that joins needs no settling time.</summary>
     public static BalancedCluster Of(int brokers, int topics = 2, int partitions = 12) => new(
         Images.Of([.. Enumerable.Range(1, brokers).Select(id => Images.Broker(id, epoch: id)), Clusters.Setting(OwnBrokerSettings.SettleMs, "0")])
             .WithTopics(topics, partitions, 1, 2, 3));
@@ -39,7 +44,11 @@ internal sealed class BalancedCluster
     public void Wait(TimeSpan time) => _now += time;
 
     /// <summary>The next controller knows nothing of what this one began.</summary>
-    public void FailOver() => (_balancer, _returns) = (New(), NewReturns());
+    public void FailOver()
+    {
+        _balancer = New();
+        _returns = NewReturns();
+    }
 
     /// <returns>How many records the controller wrote.</returns>
     public int Round()
@@ -83,7 +92,8 @@ internal sealed class BalancedCluster
     /// <summary>Rounds in which everything that was begun ends, until nothing more is begun.</summary>
     public void Settle(int maxUnderWay = int.MaxValue)
     {
-        for (var (round, quiet) = (0, 0); quiet < 15; round++)
+        var quiet = 0;
+        for (var round = 0; quiet < 15; round++)
         {
             Assert.True(round < 1000, "It never ends.");
             var records = Round();
@@ -143,10 +153,10 @@ internal sealed class BalancedCluster
 
     private Balancer New() => new(() => _now, Notes.Add);
 
-    private void Beat(int broker, Action<BrokerHeartbeatRequest> say)
+    private void Beat(int broker, Action<BrokerHeartbeatRequest> configure)
     {
         var beat = new BrokerHeartbeatRequest { BrokerId = broker, BrokerEpoch = Image.Brokers[broker].Epoch };
-        say(beat);
+        configure(beat);
         Apply([.. BrokerHeartbeatDecision.Decide(Image, beat, Decisions.Context()).Records]);
     }
 
