@@ -196,9 +196,15 @@ public sealed class FencingTests(MilenaFixture milena)
         {
             var model = models[random.Next(models.Length)];
             var action = random.Next(10);
-            await (model.Live.Count == 0 || action < 2
-                ? model.RecoverAsync(random.Next(2) == 0 ? first : second)
-                : model.ActAsync(model.Live[^Math.Min(model.Live.Count, random.Next(1, 3))], action, random));
+            if (model.Live.Count == 0 || action < 2)
+            {
+                await model.RecoverAsync(random.Next(2) == 0 ? first : second);
+            }
+            else
+            {
+                var writer = model.Live[^Math.Min(model.Live.Count, random.Next(1, 3))];
+                await model.ActAsync(writer, action, random);
+            }
         }
 
         Assert.All(models, model => Assert.NotEmpty(model.Events));

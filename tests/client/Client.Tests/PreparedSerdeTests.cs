@@ -124,7 +124,8 @@ public sealed class PreparedSerdeTests(MilenaFixture milena) : IClassFixture<Mil
         public void Fail(Exception error)
         {
             var failing = _label;
-            (_label, _asked) = (new(TaskCreationOptions.RunContinuationsAsynchronously), new(TaskCreationOptions.RunContinuationsAsynchronously));
+            _label = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            _asked = new(TaskCreationOptions.RunContinuationsAsynchronously);
             failing.SetException(error);
         }
 

@@ -10,7 +10,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>What a coordinator tells whose broker has just come to lead.</summary>
+/// <summary>How a coordinator responds when its broker has just become the leader.</summary>
 [Trait("Set", "Full")]
 public sealed class CoordinatorLoadTests : IAsyncLifetime
 {
@@ -128,11 +128,11 @@ public sealed class CoordinatorLoadTests : IAsyncLifetime
         new CoordinatorActor.Kind(TestCluster.Topic, () => new Echo(this), CompressionCodec.None, node.Host.Contact, TimeProvider.System),
         node.Find(Orders)!, leaderEpoch, _directory));
 
-    private async Task<(ErrorCode Error, int Coordinator)> FindAsync(TestNode asked)
+    private async Task<(ErrorCode Error, int Coordinator)> FindAsync(TestNode node)
     {
         var handler = new FindCoordinatorHandler(
-            asked.Context, new GroupRouting(asked.Context, _directory), new TransactionRouting(asked.Context, _directory),
-            new TopicAutoCreation(asked.Context));
+            node.Context, new GroupRouting(node.Context, _directory), new TransactionRouting(node.Context, _directory),
+            new TopicAutoCreation(node.Context));
         var response = (FindCoordinatorResponse)(
             await handler.HandleAsync(TestNode.RequestOf(ApiKey.FindCoordinator), new FindCoordinatorRequest { CoordinatorKeys = ["group"] }))!;
         return (response.Coordinators[0].ErrorCode, response.Coordinators[0].NodeId);

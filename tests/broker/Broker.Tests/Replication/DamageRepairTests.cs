@@ -323,8 +323,7 @@ public sealed partial class DamageRepairTests
         var kinds = FilesOf(cluster, broker).Where(path => moment != Moment.Running || path.Contains(Orders.ToString(), StringComparison.Ordinal))
             .GroupBy(path => Path.HasExtension(path) ? Path.GetExtension(path) : path).ToList();
         var records = kinds.Single(kind => kind.Key == LogFiles.LogSuffix);
-        var chosen = Enumerable.Range(0, random.Next(1, 3)).Select(_ => random.Next(3) == 0 ? records : kinds[random.Next(kinds.Count)])
-            .Select(kind => kind.ElementAt(random.Next(3) == 0 ? kind.Count() - 1 : random.Next(kind.Count()))).Distinct().ToList();
+        var chosen = Enumerable.Range(0, random.Next(1, 3)).Select(_ => PickFile()).Distinct().ToList();
         // A transaction index is checked against the summary, so the two cannot both go unnoticed.
         if (chosen.Exists(path => path.EndsWith(LogFiles.TransactionIndexSuffix, StringComparison.Ordinal)))
         {
@@ -332,6 +331,13 @@ public sealed partial class DamageRepairTests
         }
 
         return chosen.ConvertAll(path => FileDamage.Apply(disk, path, random));
+
+        string PickFile()
+        {
+            var kind = random.Next(3) == 0 ? records : kinds[random.Next(kinds.Count)];
+            var index = random.Next(3) == 0 ? kind.Count() - 1 : random.Next(kind.Count());
+            return kind.ElementAt(index);
+        }
     }
 
     private static List<AbortedTransaction> AbortedOf(Replica replica) => [.. replica.Log.AbortedTransactions(0, replica.Log.LogEndOffset)];
@@ -471,9 +477,13 @@ public sealed partial class DamageRepairTests
 
             var ends = _isOpen[producer] && random.Next(2) == 0;
             _isOpen[producer] = !ends;
-            return ends
-                ? Batches.Marker(producer, 0, commit: random.Next(3) == 0, timestampMs: _timestamp)
-                : Batches.Idempotent(producer, 0, _sequences[producer]++, transactional: true, timestampMs: _timestamp);
+            if (ends)
+            {
+                return Batches.Marker(producer, 0, commit: random.Next(3) == 0, timestampMs: _timestamp);
+            }
+
+            var sequence = _sequences[producer]++;
+            return Batches.Idempotent(producer, 0, sequence, transactional: true, timestampMs: _timestamp);
         }
     }
 }

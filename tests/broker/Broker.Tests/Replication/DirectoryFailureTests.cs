@@ -51,7 +51,7 @@ public sealed class DirectoryFailureTests
             Assert.Equal(1, (await cluster.AppendAsync(partition, Batches.Plain())).BaseOffset);
         }
 
-        // Followers notice the failure when they write; what is offline without being written to, is so by its directory.
+        // Followers notice the failure when they write. Idle replicas go offline together with their directory.
         await cluster.WhenAsync(
             "the other replicas are in sync without broker 1",
             () => All.Except(stays).All(partition => cluster.Controller.Find(partition).Isr is [2, 3]));

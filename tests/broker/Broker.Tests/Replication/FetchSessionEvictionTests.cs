@@ -4,7 +4,7 @@ using Milena.Protocol;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>Who gets one of a leader's places for fetch sessions when all are taken.</summary>
+/// <summary>Which fetch session a leader evicts when its session cache is full.</summary>
 public sealed class FetchSessionEvictionTests
 {
     private readonly FakeTimeProvider _clock = new();

@@ -232,10 +232,12 @@ public sealed class FollowerFetchTests
     }
 
     private static FetchRequest Request(
-        TestNode node, short version, int replicaId, long brokerEpoch, long fetchOffset, int leaderEpoch, int lastEpoch, int maxWaitMs) => new()
+        TestNode node, short version, int replicaId, long brokerEpoch, long fetchOffset, int leaderEpoch, int lastEpoch, int maxWaitMs)
+    {
+        var request = new FetchRequest
         {
-            ReplicaId = version < 15 ? replicaId : -1,
-            ReplicaState = version >= 15 ? new() { ReplicaId = replicaId, ReplicaEpoch = brokerEpoch } : new(),
+            ReplicaId = -1,
+            ReplicaState = new(),
             MinBytes = 1,
             MaxWaitMs = maxWaitMs,
             Topics =
@@ -253,6 +255,17 @@ public sealed class FollowerFetchTests
                 },
             ],
         };
+        if (version >= 15)
+        {
+            request.ReplicaState = new() { ReplicaId = replicaId, ReplicaEpoch = brokerEpoch };
+        }
+        else
+        {
+            request.ReplicaId = replicaId;
+        }
+
+        return request;
+    }
 
     private static async Task<(ErrorCode Error, long Offset)> LatestAsync(TestNode node, int replicaId)
     {

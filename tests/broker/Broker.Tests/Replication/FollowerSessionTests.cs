@@ -210,7 +210,7 @@ public sealed class FollowerSessionTests
     }
 
     /// <summary>Has the follower fetch more than is allowed, and leaves as much for it.</summary>
-    /// <returns>How long it is too much.</returns>
+    /// <returns>How long the quota stays exceeded.</returns>
     private static async Task<TimeSpan> ExceedAsync(Leader leader)
     {
         await leader.LimitAsync(First, bytesPerSecond: 100);
@@ -292,7 +292,7 @@ public sealed class FollowerSessionTests
             return outcome;
         }
 
-        /// <summary>From now on small responds go out no more often than that.</summary>
+        /// <summary>Sets the minimum interval between small responses.</summary>
         public void GatherFor(TimeSpan pause, TimeProvider clock) =>
             _gathering = new(
                 [new FetchHandler(_node.Context, new FetchSessions(slots: 1, TimeSpan.FromHours(1), pause, clock, new Random(1)))],
@@ -329,6 +329,7 @@ public sealed class FollowerSessionTests
                 partition.LastFetchedEpoch = partition.FetchOffset > 0 ? partition.CurrentLeaderEpoch : -1;
             }
 
+            List<FetchRequest.ForgottenTopic> forgottenTopics = forgotten is null ? [] : [forgotten];
             var request = new FetchRequest
             {
                 ReplicaState = new() { ReplicaId = Follower, ReplicaEpoch = ClaimedEpoch ?? _node.Metadata.Current.Brokers[Follower].Epoch },
@@ -337,7 +338,7 @@ public sealed class FollowerSessionTests
                 MaxWaitMs = maxWaitMs,
                 SessionId = Session.Id,
                 SessionEpoch = Session.Epoch,
-                ForgottenTopicsData = forgotten is null ? [] : [forgotten],
+                ForgottenTopicsData = forgottenTopics,
                 Topics = named.Length == 0 ? [] : [new() { TopicId = TopicId, Partitions = [.. named] }],
             };
             var context = TestNode.RequestOf(ApiKey.Fetch);

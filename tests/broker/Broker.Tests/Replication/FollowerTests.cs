@@ -8,7 +8,7 @@ namespace Milena.Broker.Tests.Replication;
 
 public sealed class FollowerTests
 {
-    /// <summary>The first version of Produce whose responds may name the leader.</summary>
+    /// <summary>The first version of Produce whose responses may name the leader.</summary>
     private const short LeaderHintVersion = 10;
 
     private static readonly TopicPartition Orders = new(TestCluster.Topic, 0);

@@ -23,7 +23,7 @@ public sealed class IsrProposalTests
         Assert.All(logs.Messages, message => Assert.StartsWith("Changes of the in-sync replicas of 1 partitions wait for the controller", message));
     }
 
-    /// <summary>Whoever waits by this clock makes it leap to the end of the wait.</summary>
+    /// <summary>A clock that jumps to the end of each wait.</summary>
     private sealed class LeapingTime : FakeTimeProvider
     {
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period)

@@ -81,11 +81,13 @@ public sealed class PartitionLeaderModelTests
                     Decide();
                     break;
                 case 6:
-                    _leader.Adopt(_adopted = _committed, _minInSync);
+                    _adopted = _committed;
+                    _leader.Adopt(_adopted, _minInSync);
                     break;
                 default:
                     // Rightly or wrongly: what is taken for silence may be a pause of the leader's own.
-                    if (_random.Next(2, 4) is var follower && !_silent.Remove(follower))
+                    var follower = _random.Next(2, 4);
+                    if (!_silent.Remove(follower))
                     {
                         _silent.Add(follower);
                     }

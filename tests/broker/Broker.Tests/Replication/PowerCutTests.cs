@@ -69,7 +69,8 @@ public sealed class PowerCutTests
                 var fetch = new OffsetFetchRequest { Groups = [new() { GroupId = "billing", Topics = null }] };
                 var fetched = await groups.RequestAsync<OffsetFetchResponse>(fetch, version: 9);
                 Assert.Equal(cut == 0 ? 0 : partitions, fetched.Groups.Single().Topics.Sum(topic => topic.Partitions.Count));
-                for (var (commit, commits) = (0, partitions + random.Next(200)); commit < commits; commit++)
+                var commits = partitions + random.Next(200);
+                for (var commit = 0; commit < commits; commit++)
                 {
                     var request = new OffsetCommitRequest { GroupId = "billing", Topics = [new() { Name = Orders.Topic }] };
                     request.Topics[0].Partitions.Add(new() { PartitionIndex = commit % partitions, CommittedOffset = ++offset });

@@ -181,7 +181,7 @@ public sealed class RandomizedReplicationTests
 
         private void Append(TopicPartition partition, int batches)
         {
-            // To whom the controller takes for the leader, or to somebody who still takes itself for it.
+            // Append to the controller's leader, or to a broker that still considers itself the leader.
             var leaders = Cluster.Nodes.Values.Where(node => node.Find(partition) is { Leadership.IsLeader: true }).ToList();
             if (leaders.Count == 0)
             {

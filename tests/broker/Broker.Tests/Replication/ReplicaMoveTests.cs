@@ -159,10 +159,17 @@ public sealed class ReplicaMoveTests
         await Wait.UntilAsync(() =>
         {
             var passed = clock.GetElapsedTime(began).TotalSeconds;
-            var copied = Path.GetDirectoryName(node.Find(Orders)!.Log.Folder) == to ? batches
-                : node.Host.LogDirectories.Receiving(Orders) is { } directory && directory.Futures.TryGetValue(Orders, out var copy)
-                ? copy.LogEndOffset
-                : 0;
+            long copied = 0;
+            if (Path.GetDirectoryName(node.Find(Orders)!.Log.Folder) == to)
+            {
+                copied = batches;
+            }
+            else if (node.Host.LogDirectories.Receiving(Orders) is { } directory
+                && directory.Futures.TryGetValue(Orders, out var copy))
+            {
+                copied = copy.LogEndOffset;
+            }
+
             Assert.InRange(copied * batch.Length, 0, (bytesPerSecond * Math.Max(1, passed)) + 4096);
             clock.Advance(TimeSpan.FromMilliseconds(250));
             return copied == batches;
@@ -175,7 +182,7 @@ public sealed class ReplicaMoveTests
     public async Task A_leader_that_has_moved_serves_and_takes_records_in_the_same_epoch_after_a_crash_too()
     {
         await using var cluster = TestCluster.Start(directories: 2);
-        // Of today, or a log that is opened would have forgotten the producer.
+        // The timestamp must be recent, or opening the log would expire the producer.
         var now = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
         await cluster.AppendAsync(Orders, Batches.Idempotent(7, 0, 0, timestampMs: now));
         await cluster.SyncedAsync(Orders);

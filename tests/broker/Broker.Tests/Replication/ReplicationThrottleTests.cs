@@ -114,7 +114,7 @@ public sealed class ReplicationThrottleTests
     private static TestCluster Start(int partitions = 4, TimeProvider? clockOfFirst = null) => TestCluster.Start(
         partitions, clockOfFirst: clockOfFirst, settings: [("replication.quota.window.num", "10000"), ("replica.fetch.max.bytes", "1000")]);
 
-    /// <summary>Known when it returns, to brokers that run.</summary>
+    /// <summary>Returns when the running brokers know the limit.</summary>
     private static async Task LimitAsync(TestCluster cluster, string side, int broker, int bytesPerSecond)
     {
         cluster.Controller.Configure(TestCluster.Topic, $"{side}.replication.throttled.replicas", $"0:{broker}");

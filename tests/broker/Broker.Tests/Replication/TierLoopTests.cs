@@ -38,7 +38,8 @@ public sealed class TierLoopTests
             },
             () => Moment,
             end.Token);
-        for (var (tries, pause) = (1, TimeSpan.FromSeconds(1)); tries < 4; tries++, pause *= 2)
+        var pause = TimeSpan.FromSeconds(1);
+        for (var tries = 1; tries < 4; tries++)
         {
             await tried.WhenAsync(() => Volatile.Read(ref damaged) == tries);
             await SomeRoundsAsync();
@@ -46,6 +47,7 @@ public sealed class TierLoopTests
             await SomeRoundsAsync();
             Assert.Equal(tries, Volatile.Read(ref damaged));
             time.Advance(Moment);
+            pause *= 2;
         }
 
         await end.CancelAsync();

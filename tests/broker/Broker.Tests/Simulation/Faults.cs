@@ -2,7 +2,7 @@ using Milena.Metadata.Quorum;
 
 namespace Milena.Broker.Tests.Simulation;
 
-/// <summary>Does something bad to a cluster every now and then, until it is stopped; then all is well again.</summary>
+/// <summary>Injects faults into a cluster at random intervals. Stopping it heals the cluster.</summary>
 internal sealed class Faults
 {
     private const int MaxPauseMs = 500;
@@ -81,7 +81,8 @@ internal sealed class Faults
                 _cluster.Trace($"{node} has a disk of {node.DiskMs} ms");
                 break;
             case 8:
-                (_cluster.Network.DropShare, _cluster.Network.DoubleShare) = (_random.NextDouble() * 0.3, _random.NextDouble() * 0.3);
+                _cluster.Network.DropShare = _random.NextDouble() * 0.3;
+                _cluster.Network.DoubleShare = _random.NextDouble() * 0.3;
                 _cluster.Network.MaxDelayMs = 1 + _random.Next(300);
                 _cluster.Trace("the network is lossy and slow");
                 break;
@@ -103,7 +104,7 @@ internal sealed class Faults
         }
     }
 
-    /// <summary>Most of those that are there, so that leaders often begin above what the others need.</summary>
+    /// <summary>Most running nodes, so that a leader's log often starts above the offset that followers need.</summary>
     private List<SimulatedNode> Up() => [.. _cluster.Nodes.Where(node => node.Machine is not null && _random.Next(4) > 0)];
 
     private static void CrashOrStart(SimulatedNode node)
@@ -144,13 +145,13 @@ internal sealed class Faults
         }
     }
 
-    private void CutLink(SimulatedNode one, SimulatedNode other)
+    private void CutLink(SimulatedNode node, SimulatedNode other)
     {
-        _cluster.Trace($"{one} is cut from {other}");
-        _cluster.Network.Cut(one.Id, other.Id);
+        _cluster.Trace($"{node} is cut from {other}");
+        _cluster.Network.Cut(node.Id, other.Id);
         if (_random.Next(2) == 0)
         {
-            _cluster.Network.Cut(other.Id, one.Id);
+            _cluster.Network.Cut(other.Id, node.Id);
         }
     }
 

@@ -64,11 +64,11 @@ internal sealed class AtMostOneVotePerEpoch : Invariant
 {
     private readonly Dictionary<(ReplicaKey Voter, int Epoch), ReplicaKey> _votes = [];
 
-    public void Voted(ReplicaKey voter, VoteRequest.PartitionData asked)
+    public void Voted(ReplicaKey voter, VoteRequest.PartitionData request)
     {
-        var candidate = new ReplicaKey(asked.ReplicaId, asked.ReplicaDirectoryId);
-        Require(_votes.TryAdd((voter, asked.ReplicaEpoch), candidate) || _votes[(voter, asked.ReplicaEpoch)] == candidate,
-            $"{voter} voted for {_votes[(voter, asked.ReplicaEpoch)]} and for {candidate} in epoch {asked.ReplicaEpoch}");
+        var candidate = new ReplicaKey(request.ReplicaId, request.ReplicaDirectoryId);
+        Require(_votes.TryAdd((voter, request.ReplicaEpoch), candidate) || _votes[(voter, request.ReplicaEpoch)] == candidate,
+            $"{voter} voted for {_votes[(voter, request.ReplicaEpoch)]} and for {candidate} in epoch {request.ReplicaEpoch}");
     }
 
     public override void Check(SimulatedCluster cluster)
@@ -141,10 +141,15 @@ internal sealed class CommittedIsDurableOnAMajority : Invariant
         _checked = committed.Count;
         var last = committed[^1];
         var voters = leader.Machine!.Log.Voters;
-        var holders = cluster.Nodes.Count(node => voters.Contains(node.Identity.Key)
-            && ((node.Disk.DurableLog.Count >= committed.Count && node.Disk.DurableLog[committed.Count - 1].SameAs(last))
-                || (node.WasDamaged && node.Disk.Extent?.EpochAt(last.BaseOffset) == last.Epoch)));
+        var holders = cluster.Nodes.Count(
+            node => voters.Contains(node.Identity.Key) && (HasDurableCopy(node) || HadCopyBeforeDamage(node)));
         Require(holders >= voters.Majority, $"{last} was called decided by {leader} with {holders} durable copies among the voters {voters}");
+
+        bool HasDurableCopy(SimulatedNode node) =>
+            node.Disk.DurableLog.Count >= committed.Count && node.Disk.DurableLog[committed.Count - 1].SameAs(last);
+
+        bool HadCopyBeforeDamage(SimulatedNode node) =>
+            node.WasDamaged && node.Disk.Extent?.EpochAt(last.BaseOffset) == last.Epoch;
     }
 }
 
@@ -177,7 +182,7 @@ internal sealed class LogsMatchBelowHighWatermark : Invariant
     }
 }
 
-/// <summary>A snapshot names the decided records below its end, all of them and no other, and who voted then.</summary>
+/// <summary>A snapshot holds exactly the committed records below its end offset, and the voters at that offset.</summary>
 internal sealed class SnapshotsHoldWhatWasDecided : Invariant
 {
     private readonly Dictionary<int, SimulatedSnapshot> _newest = [];
@@ -206,7 +211,7 @@ internal sealed class SnapshotsHoldWhatWasDecided : Invariant
         (one, other) => one!.Key == other!.Key && one.HasEndpoints(other.Endpoints), voter => voter.Key.GetHashCode());
 }
 
-/// <summary>Whoever listens to a replica has the image of what is decided, whether it came as a snapshot or record by record.</summary>
+/// <summary>A replica's listener has the committed records, whether they came in a snapshot or one by one.</summary>
 internal sealed class ImagesHoldWhatWasDecided : Invariant
 {
     private readonly Dictionary<int, (int Images, int Count)> _compared = [];
@@ -245,7 +250,8 @@ internal sealed class AcknowledgedAppendsSurvive : Invariant
         for (; _checked < cluster.Acknowledged.Count; _checked++)
         {
             var acknowledged = cluster.Acknowledged[_checked];
-            Require(cluster.CommittedBatches.BinarySearch(acknowledged, ByOffset) is >= 0 and var at && cluster.CommittedBatches[at].SameAs(acknowledged),
+            var index = cluster.CommittedBatches.BinarySearch(acknowledged, ByOffset);
+            Require(index >= 0 && cluster.CommittedBatches[index].SameAs(acknowledged),
                 $"the client was notified of {acknowledged}, which was not decided");
         }
     }

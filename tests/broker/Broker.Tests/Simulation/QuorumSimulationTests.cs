@@ -73,10 +73,10 @@ public sealed class QuorumSimulationTests(ITestOutputHelper output)
         Assert.True(only is not null || snapshots > 0, "no replica ever needed a snapshot");
     }
 
-    private static string TraceOf(Scenario again)
+    private static string TraceOf(Scenario scenario)
     {
         List<string> trace = [];
-        var violation = Record.Exception(() => again.Run(trace));
+        var violation = Record.Exception(() => scenario.Run(trace));
         return string.Join('\n', trace.TakeLast(TraceLines).Append(violation?.Message ?? "(did not fail again)"));
     }
 

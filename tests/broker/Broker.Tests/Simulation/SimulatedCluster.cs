@@ -130,19 +130,19 @@ internal sealed class SimulatedCluster
             return;
         }
 
-        if (_requests.Remove(requestId, out var asked))
+        if (_requests.Remove(requestId, out var request))
         {
             if (response is VoteResponse { Topics: [{ Partitions: [{ VoteGranted: true }] }] }
-                && asked.Sent.Request is VoteRequest { Topics: [{ Partitions: [{ PreVote: false } vote] }] })
+                && request.Sent.Request is VoteRequest { Topics: [{ Partitions: [{ PreVote: false } vote] }] })
             {
                 _votes.Voted(by.Identity.Key, vote);
             }
 
-            Network.Carry(by.Id, asked.From.Id, () => End(asked.From, asked.Incarnation, asked.Sent, response));
+            Network.Carry(by.Id, request.From.Id, () => End(request.From, request.Incarnation, request.Sent, response));
         }
     }
 
-    /// <summary>A replica's high watermark moved: what is new below it was decided now, and the client is notified of its own.</summary>
+    /// <summary>Records the newly committed batches, and acknowledges the client's appends among them.</summary>
     public void Committed(SimulatedNode node)
     {
         var machine = node.Machine!;
@@ -153,14 +153,16 @@ internal sealed class SimulatedCluster
             CommittedBy = node;
         }
 
-        foreach (var mine
-            in _appended.Where(entry => entry.Node == node && entry.Incarnation == node.Incarnation && entry.Batch.EndOffset <= machine.HighWatermark)
-                .ToList())
+        var completedAppends = _appended
+            .Where(entry => entry.Node == node && entry.Incarnation == node.Incarnation)
+            .Where(entry => entry.Batch.EndOffset <= machine.HighWatermark)
+            .ToList();
+        foreach (var append in completedAppends)
         {
-            _appended.Remove(mine);
-            if (node.Leads && machine.Epoch == mine.Epoch)
+            _appended.Remove(append);
+            if (node.Leads && machine.Epoch == append.Epoch)
             {
-                Acknowledged.Add(mine.Batch);
+                Acknowledged.Add(append.Batch);
             }
         }
     }
@@ -187,7 +189,7 @@ internal sealed class SimulatedCluster
         at.Do(machine => machine.Receive(++_administratorRequests, request, Clock.NowMs));
     }
 
-    /// <summary>The machine of a replica that is down says that nobody listens there; who asked may hear it after the replica is back.</summary>
+    /// <summary>Reports a refused connection. The report may reach the sender after the peer has restarted.</summary>
     private void Reject(SimulatedNode from, int incarnation, QuorumPeer peer)
     {
         if (from.Incarnation == incarnation && from.Machine is not null)

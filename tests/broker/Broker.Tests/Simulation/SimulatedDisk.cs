@@ -40,7 +40,7 @@ internal sealed class Batch
 }
 
 /// <summary>What a node has written, and what of it a crash leaves: the log, the snapshots, and the election state.</summary>
-/// <remarks><see cref="Log"/> goes on above its snapshot but holds what that says too, so that one place in it is one place in every log.</remarks>
+/// <remarks><see cref="Log"/> includes the snapshot's batches, so that an index means the same in every log.</remarks>
 internal sealed class SimulatedDisk
 {
     private readonly SortedList<SnapshotId, SimulatedSnapshot> _snapshots = [];
@@ -55,7 +55,7 @@ internal sealed class SimulatedDisk
     /// <summary>Below it, there is only a snapshot.</summary>
     public long StartOffset { get; private set; }
 
-    /// <summary>Those under their names, and so durable; the oldest first.</summary>
+    /// <summary>The durable snapshots, oldest first.</summary>
     public IEnumerable<SimulatedSnapshot> Snapshots => _snapshots.Values;
 
     public SimulatedSnapshot? NewestSnapshot => _snapshots.Count == 0 ? null : _snapshots.GetValueAtIndex(_snapshots.Count - 1);
@@ -213,7 +213,14 @@ internal sealed class SimulatedDisk
         while (low < high)
         {
             var middle = (low + high) / 2;
-            (low, high) = Log[middle].EndOffset <= offset ? (middle + 1, high) : (low, middle);
+            if (Log[middle].EndOffset <= offset)
+            {
+                low = middle + 1;
+            }
+            else
+            {
+                high = middle;
+            }
         }
 
         return low;

@@ -120,7 +120,7 @@ internal sealed class SimulatedNode
         }
     }
 
-    /// <summary>Gives the machine something, and does what it wants done.</summary>
+    /// <summary>Applies an input to the state machine, and performs its outputs.</summary>
     public void Do(Action<QuorumMachine> input)
     {
         input(Machine!);
@@ -295,7 +295,7 @@ internal sealed class SimulatedNode
         });
     }
 
-    /// <summary>What a process that is gone had in hand does not happen.</summary>
+    /// <summary>Runs the action after a delay, unless the node has crashed by then.</summary>
     private void Later(long delayMs, Action action)
     {
         var incarnation = Incarnation;

@@ -44,12 +44,20 @@ internal sealed class SimulatedSnapshot
         }
 
         var batches = Batch.Split(bytes.AsMemory(header.SizeInBytes)).ToList();
-        var isWhole = batches is [{ BaseOffset: 0 }, ..] && batches[^1].EndOffset == id.EndOffset && batches[^1].Epoch == id.Epoch
-            && batches.Zip(batches.Skip(1)).All(pair => pair.First.EndOffset == pair.Second.BaseOffset)
-            && header.SizeInBytes + batches.Sum(batch => batch.Bytes.Length) == bytes.Length;
-        return isWhole
-            ? new SimulatedSnapshot(id, bytes, ControlRecords.VotersIn(bytes.AsSpan(0, header.SizeInBytes), header)?.Voters, batches)
-            : null;
+        var coversAllOffsets = batches is [{ BaseOffset: 0 }, ..] && batches[^1].EndOffset == id.EndOffset;
+        if (!coversAllOffsets || batches[^1].Epoch != id.Epoch)
+        {
+            return null;
+        }
+
+        var isContiguous = batches.Zip(batches.Skip(1)).All(pair => pair.First.EndOffset == pair.Second.BaseOffset);
+        if (!isContiguous || header.SizeInBytes + batches.Sum(batch => batch.Bytes.Length) != bytes.Length)
+        {
+            return null;
+        }
+
+        var voters = ControlRecords.VotersIn(bytes.AsSpan(0, header.SizeInBytes), header)?.Voters;
+        return new SimulatedSnapshot(id, bytes, voters, batches);
     }
 
     public byte[] Read(long position, int maxBytes) => position >= Size ? [] : _bytes[(int)position..(int)Math.Min(Size, position + maxBytes)];

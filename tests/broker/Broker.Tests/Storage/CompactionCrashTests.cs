@@ -68,8 +68,18 @@ public sealed class CompactionCrashTests
             var left = operations;
             _log.Fixture.Disk.Fault = (operation, _) =>
             {
+                if (operation == DiskOperation.Read)
+                {
+                    return;
+                }
+
+                left--;
                 // Once the power is gone, nothing works any more.
-                if (operation != DiskOperation.Read && --left <= 0 && !(failsOnce && left < 0)) throw new IOException("The power is gone.");
+                var fails = failsOnce ? left == 0 : left <= 0;
+                if (fails)
+                {
+                    throw new IOException("The power is gone.");
+                }
             };
             var isCutOff = !TryClean();
             _log.Fixture.Disk.Fault = null;

@@ -61,9 +61,22 @@ public sealed class IdempotenceCrashTests
     {
         var producer = random.Next(Producers);
         var last = BatchesOf(fixture.Log, producer).LastOrDefault();
-        var (epoch, sequence) = last is not { } before ? ((short)0, 0)
-            : random.Next(10) == 0 ? ((short)(before.ProducerEpoch + 1), 0)
-            : (before.ProducerEpoch, before.LastSequence + 1);
+        short epoch = 0;
+        var sequence = 0;
+        if (last is { } previous)
+        {
+            var bumpsEpoch = random.Next(10) == 0;
+            if (bumpsEpoch)
+            {
+                epoch = (short)(previous.ProducerEpoch + 1);
+            }
+            else
+            {
+                epoch = previous.ProducerEpoch;
+                sequence = previous.LastSequence + 1;
+            }
+        }
+
         var result = fixture.Append(Batches.Idempotent(producer, epoch, sequence, random.Next(1, 4)), leaderEpoch);
         Assert.Equal((ErrorCode.None, false), (result.Error, result.IsDuplicate));
     }

@@ -22,16 +22,22 @@ public sealed class KeyIndexTests
         var log = new CompactedLog(Indexed, seed);
         var random = new Random(seed);
         var compacts = seed % 2 == 0;
-        if (!compacts) log.Log.UpdateSettings(log.Fixture.Settings = Indexed);
-        var keys = Enumerable.Range(0, seed % 3 == 0 ? 3 : 40).Select(key => key == 0 ? "" : $"key {key}").ToArray();
+        if (!compacts)
+        {
+            log.Fixture.Settings = Indexed;
+            log.Log.UpdateSettings(Indexed);
+        }
+
+        var keyCount = seed % 3 == 0 ? 3 : 40;
+        var keys = Enumerable.Range(0, keyCount).Select(key => key == 0 ? "" : $"key {key}").ToArray();
         var versions = keys.ToDictionary(key => key, _ => KeyVersion.None);
         List<long> ends = [0];
         for (var step = 0; step < 300; step++)
         {
             switch (random.Next(20))
             {
-                case < 7: log.Put(Records(), random.Next(4) == 0 ? CompressionCodec.Lz4 : CompressionCodec.None); break;
-                case < 10: log.Transact(producerId: step, commit: random.Next(2) == 0, Records()); break;
+                case < 7: log.Put(CreateRandomRecords(), random.Next(4) == 0 ? CompressionCodec.Lz4 : CompressionCodec.None); break;
+                case < 10: log.Transact(producerId: step, commit: random.Next(2) == 0, CreateRandomRecords()); break;
                 case 10: log.Log.Roll(); break;
                 case 11 when compacts: log.Clean(); break;
                 case 12 when random.Next(4) == 0:
@@ -64,11 +70,19 @@ public sealed class KeyIndexTests
         log.Log.Dispose();
         Assert.Equal(0, log.Fixture.Disk.Handles);
 
-        (string, string?)[] Records() =>
-        [
-            .. Enumerable.Range(0, random.Next(10) == 0 ? 200 : random.Next(1, 5))
-                .Select(_ => (keys[random.Next(keys.Length)], random.Next(6) == 0 ? null : log.NextValue())),
-        ];
+        (string, string?)[] CreateRandomRecords()
+        {
+            var count = random.Next(10) == 0 ? 200 : random.Next(1, 5);
+            var records = new (string, string?)[count];
+            for (var i = 0; i < count; i++)
+            {
+                var key = keys[random.Next(keys.Length)];
+                var value = random.Next(6) == 0 ? null : log.NextValue();
+                records[i] = (key, value);
+            }
+
+            return records;
+        }
 
         // Later records take the same offsets in the same epoch, before the index has looked.
         void LoseFrom(long offset)
@@ -231,8 +245,9 @@ public sealed class KeyIndexTests
                 page.Add(new(header.BaseOffset + record.OffsetDelta, Encoding.UTF8.GetString(record.Key), value, IsAborted: false));
                 return page.Count < pageRecords;
             });
-            if (result.Error == ErrorCode.OffsetNotAvailable && rebuilds++ < 20)
+            if (result.Error == ErrorCode.OffsetNotAvailable && rebuilds < 20)
             {
+                rebuilds++;
                 Advance(log, flushEntries: 50);
                 continue;
             }

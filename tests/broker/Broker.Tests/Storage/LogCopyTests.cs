@@ -170,7 +170,11 @@ public sealed class LogCopyTests : IDiskErrorSink
             var left = random.Next(1, 160);
             _disk.Fault = (_, _) =>
             {
-                if (--left < 0) throw new IOException("The machine has stopped.");
+                left--;
+                if (left < 0)
+                {
+                    throw new IOException("The machine has stopped.");
+                }
             };
             try
             {
@@ -180,7 +184,7 @@ public sealed class LogCopyTests : IDiskErrorSink
             }
             catch (IOException)
             {
-                // It has.
+                // The injected fault has stopped the machine.
             }
 
             _disk.Fault = null;
@@ -216,7 +220,8 @@ public sealed class LogCopyTests : IDiskErrorSink
                     away.WriteCheckpoints();
                     away.WriteCheckpoints();
                     home.DeleteLog(Orders);
-                    (log, home, away) = (moved, away, home);
+                    log = moved;
+                    (home, away) = (away, home);
                     break;
                 case 3 or 4:
                     new LogCopy(log, away.OpenFuture(Orders, TopicId, Settings)).Step(Piece);

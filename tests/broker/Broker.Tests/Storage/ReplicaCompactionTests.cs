@@ -126,13 +126,28 @@ public sealed class ReplicaCompactionTests
             using var builder = producerId < 0
                 ? new RecordBatchBuilder()
                 : new RecordBatchBuilder { ProducerId = producerId, ProducerEpoch = 0, BaseSequence = 0, IsTransactional = true };
-            var records = Enumerable.Range(0, _random.Next(1, 4))
-                .Select(_ => (Key: $"key {_random.Next(12)}", Value: _random.Next(4) == 0 ? null : $"value {_values++}")).ToList();
-            foreach (var (key, value) in records) builder.Add(
-                _leader.Environment.NowMs, Encoding.ASCII.GetBytes(key), value is null ? null : Encoding.ASCII.GetBytes(value));
+            var records = Enumerable.Range(0, _random.Next(1, 4)).Select(_ => CreateRandomRecord()).ToList();
+            foreach (var (key, value) in records)
+            {
+                var valueBytes = value is null ? null : Encoding.ASCII.GetBytes(value);
+                builder.Add(_leader.Environment.NowMs, Encoding.ASCII.GetBytes(key), valueBytes);
+            }
+
             var first = Append(builder.Build());
             _written.AddRange(records.Select((record, i) => new Written(first + i, producerId, Commits: null, record.Key, record.Value)));
             if (producerId >= 0) _open.Add(producerId);
+        }
+
+        private (string Key, string? Value) CreateRandomRecord()
+        {
+            var key = $"key {_random.Next(12)}";
+            if (_random.Next(4) == 0)
+            {
+                return (key, null);
+            }
+
+            var number = _values++;
+            return (key, $"value {number}");
         }
 
         private void EndOne()

@@ -29,11 +29,20 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         var taken = 0;
         var passed = 0;
         var first = Run(MilenaConsumer.TransactionalSource(settings, Subscriptions.Topics(_name))
-            .Select(message => Note(message, ++taken == 4 * Count ? allRead : null))
+            .Select(message =>
+            {
+                taken++;
+                return Note(message, taken == 4 * Count ? allRead : null);
+            })
             .Buffer(4 * Count, OverflowStrategy.Backpressure)
             .SelectAsync(1, async message =>
             {
-                await (++passed > Count / 2 ? moved.Task : Task.CompletedTask);
+                passed++;
+                if (passed > Count / 2)
+                {
+                    await moved.Task;
+                }
+
                 return message;
             }));
         await allRead.Task.WaitAsync(Deadline);
@@ -61,9 +70,13 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         var flow = MilenaProducer.TransactionalFlow(new ProducerSettings<string, int>(Client) { Parallelism = 10 });
         var soon = TimeSpan.FromMilliseconds(10);
         var source = MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name));
-        var failing = source.Select(message => ProducerMessage.Single(
-                new ProducerRecord<string, int>(Output, message.Record.Value == 25 ? new string('x', 2 << 20) : "0", message.Record.Value),
-                message.PartitionOffset))
+        var messages = source.Select(message =>
+        {
+            var key = message.Record.Value == 25 ? new string('x', 2 << 20) : "0";
+            var record = new ProducerRecord<string, int>(Output, key, message.Record.Value);
+            return ProducerMessage.Single(record, message.PartitionOffset);
+        });
+        var failing = messages
             .Via(restartsFlow ? RestartFlow.OnFailuresWithBackoff(() => flow, RestartSettings.Create(soon, soon, 0)) : flow)
             .ToMaterialized(Sink.Ignore<ProducerResult<string, int, PartitionOffset>>(), DrainingControl.Create)
             .WithAttributes(ActorAttributes.CreateSupervisionStrategy(Deciders.ResumingDecider)).Run(Materializer);
@@ -88,7 +101,15 @@ public sealed class TransactionalStreamTests(NodeFixture node) : StreamTest(node
         var source = MilenaConsumer.TransactionalSource(Reading(_name), Subscriptions.Topics(_name));
         var soon = TimeSpan.FromMilliseconds(10);
         var copying = Flow.Create<TransactionalMessage<string, int>>()
-            .Select(message => message.Record.Value == 25 ? throw new FormatException("It fails at one record.") : Copy(message));
+            .Select(message =>
+            {
+                if (message.Record.Value == 25)
+                {
+                    throw new FormatException("It fails at one record.");
+                }
+
+                return Copy(message);
+            });
         var failing = (fault switch
         {
             "reorders" => source.Grouped(2).SelectMany(pair => pair.Reverse()).Select(Copy).Via(flow),

@@ -15,12 +15,19 @@ public sealed class AdminRetryTests
     {
         var cluster = new ScriptedCluster
         {
-            Script = (_, request) => isLost && !(isLost = false)
-                ? throw new IOException("The connection is lost.")
-                : new CreateTopicsResponse
+            Script = (_, _) =>
+            {
+                if (isLost)
+                {
+                    isLost = false;
+                    throw new IOException("The connection is lost.");
+                }
+
+                return new CreateTopicsResponse
                 {
                     Topics = [new() { Name = "orders", ErrorCode = ErrorCode.TopicAlreadyExists, ErrorMessage = "It is there." }]
-                },
+                };
+            },
         };
         var wasLost = isLost;
         var error = await Assert.ThrowsAsync<ClientException>(() => cluster.Connect().CreateTopicAsync("orders"));
@@ -33,7 +40,15 @@ public sealed class AdminRetryTests
     {
         var cluster = new ScriptedCluster
         {
-            Script = (broker, _) => broker == 1 ? throw new IOException("The connection is lost.") : new DescribeClusterResponse(),
+            Script = (broker, _) =>
+            {
+                if (broker == 1)
+                {
+                    throw new IOException("The connection is lost.");
+                }
+
+                return new DescribeClusterResponse();
+            },
         };
         var admin = cluster.Connect();
         for (var call = 0; call < 40; call++)
@@ -169,16 +184,18 @@ public sealed class AdminRetryTests
             Script = (_, request) => request switch
             {
                 CreateTopicsRequest => new CreateTopicsResponse { Topics = [new() { Name = "new" }] },
-                DescribeTopicPartitionsRequest asked => new DescribeTopicPartitionsResponse
-                {
-                    Topics =
-                    [
-                        new() { Name = asked.Topics[0].Name, ErrorCode = ++described == 2 ? ErrorCode.None : ErrorCode.UnknownTopicOrPartition }
-                    ],
-                },
+                DescribeTopicPartitionsRequest describe => DescribeTopic(describe.Topics[0].Name),
                 _ => throw new InvalidDataException(),
             },
         };
+
+        DescribeTopicPartitionsResponse DescribeTopic(string name)
+        {
+            described++;
+            var error = described == 2 ? ErrorCode.None : ErrorCode.UnknownTopicOrPartition;
+            return new() { Topics = [new() { Name = name, ErrorCode = error }] };
+        }
+
         var admin = cluster.Connect();
         await admin.CreateTopicAsync("new");
         Assert.Equal("new", (await admin.DescribeTopicAsync("new")).Name);

@@ -87,20 +87,24 @@ public sealed partial class AssignorTests
         Assert.Equal([1, 1], shares.Values.Select(share => share.Count));
     }
 
-    private static MemberSubscription SubscriptionOf(Member member) => new(member.Id, member.Topics)
+    private static MemberSubscription SubscriptionOf(Member member)
     {
-        InstanceId = member.Instance,
-        Rack = member.Rack,
-        Generation = member.Generation,
-        UserData = member.Data is null ? null : Convert.FromHexString(member.Data),
-        Owned = member.Data is { Length: 8 } ? [.. (member.Assigned ?? []).Select(PartitionOf)] : [],
-    };
+        var owned = member.Data is { Length: 8 } ? member.Assigned : null;
+        return new(member.Id, member.Topics)
+        {
+            InstanceId = member.Instance,
+            Rack = member.Rack,
+            Generation = member.Generation,
+            UserData = member.Data is null ? null : Convert.FromHexString(member.Data),
+            Owned = [.. (owned ?? []).Select(PartitionOf)],
+        };
+    }
 
-    private static Dictionary<string, AssignableTopic> TopicsOf(Case one) => one.Topics.Where(topic => topic.Value > 0).ToDictionary(topic => topic.Key, topic => new AssignableTopic(topic.Value)
+    private static Dictionary<string, AssignableTopic> TopicsOf(Case recorded) => recorded.Topics.Where(topic => topic.Value > 0).ToDictionary(topic => topic.Key, topic => new AssignableTopic(topic.Value)
     {
-        Racks = one.Racks is null
+        Racks = recorded.Racks is null
             ? null
-            : [.. Enumerable.Range(0, topic.Value).Select(partition => one.Racks[$"{topic.Key}-{partition}"].ToHashSet())],
+            : [.. Enumerable.Range(0, topic.Value).Select(partition => recorded.Racks[$"{topic.Key}-{partition}"].ToHashSet())],
     });
 
     private static TopicPartition PartitionOf(string text)

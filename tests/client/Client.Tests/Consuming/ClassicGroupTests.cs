@@ -296,9 +296,9 @@ public abstract class ClassicGroupTests(IServer server) : ConsumerTest(server)
         Lost = partitions => Note($"{name} lost {partitions.Count}"),
     };
 
-    private Task Note(string happened)
+    private Task Note(string description)
     {
-        _events.Add(happened);
+        _events.Add(description);
         return Task.CompletedTask;
     }
 

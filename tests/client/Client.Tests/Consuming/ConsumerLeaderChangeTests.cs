@@ -279,9 +279,12 @@ public sealed class ConsumerLeaderChangeTests : IAsyncLifetime
         foreach (var number in numbers)
         {
             using var builder = new RecordBatchBuilder();
-            var batch = number == -1
-                ? builder.Add(0, null, [1]).Build()
-                : Numbers(Math.Abs(number == -2 ? 1 : number), epoch: 1, isDamaged: number == -2).Memory.ToArray();
+            var batch = number switch
+            {
+                -1 => builder.Add(0, null, [1]).Build(),
+                -2 => Numbers(1, epoch: 1, isDamaged: true).Memory.ToArray(),
+                _ => Numbers(Math.Abs(number), epoch: 1).Memory.ToArray(),
+            };
             RecordBatchHeader.SetBaseOffset(batch, number < 0 ? 1 : number);
             all.AddRange(batch);
         }

@@ -45,7 +45,13 @@ public sealed class ConsumerOutOfMemoryTests(MilenaFixture milena) : IClassFixtu
         public int Read(ReadOnlySpan<byte> bytes)
         {
             var number = Serdes.For<int>().Read(bytes);
-            if (number == unlucky && ++_tries <= 2)
+            if (number != unlucky)
+            {
+                return number;
+            }
+
+            _tries++;
+            if (_tries <= 2)
             {
                 throw new InsufficientMemoryException();
             }

@@ -45,7 +45,15 @@ public abstract class ConsumerProtocolTests(IServer server) : ConsumerTest(serve
             ["failing"],
             new RebalanceCallbacks
             {
-                Revoked = _ => Interlocked.Increment(ref calls) == 1 ? throw new InvalidOperationException("failed") : Task.CompletedTask
+                Revoked = _ =>
+                {
+                    if (Interlocked.Increment(ref calls) == 1)
+                    {
+                        throw new InvalidOperationException("failed");
+                    }
+
+                    return Task.CompletedTask;
+                },
             });
         await ReadToAsync(first, () => first.Assignment.Count == 2, "all partitions");
         await using var second = Client.CreateConsumer<string, int>(["failing"], "failers", Newer);

@@ -20,8 +20,7 @@ public sealed class PendingOffsetTests
             {
                 FindCoordinatorRequest =>
                     new FindCoordinatorResponse { Coordinators = [new() { Key = "group", NodeId = 1, Host = "one", Port = 1 }] },
-                OffsetFetchRequest fetch =>
-                    Respond(!fetch.RequireStable ? (3, ErrorCode.None) : ++asked < 3 ? (-1, ErrorCode.UnstableOffsetCommit) : (5, ErrorCode.None)),
+                OffsetFetchRequest fetch => Respond(FetchOffset(fetch.RequireStable)),
                 _ => null,
             },
         };
@@ -29,6 +28,17 @@ public sealed class PendingOffsetTests
         await using var consumer = client.CreateConsumer<string, int>("group", new ConsumerOptions { ReadCommitted = readCommitted });
         var partition = new TopicPartition(ModelBrokers.Topic, 0);
         Assert.Equal(5, (await consumer.CommittedAsync([partition], deadline))[partition].Offset);
+
+        (long Offset, ErrorCode Error) FetchOffset(bool requireStable)
+        {
+            if (!requireStable)
+            {
+                return (3, ErrorCode.None);
+            }
+
+            asked++;
+            return asked < 3 ? (-1, ErrorCode.UnstableOffsetCommit) : (5, ErrorCode.None);
+        }
 
         static OffsetFetchResponse Respond((long Offset, ErrorCode Error) partition) => new()
         {

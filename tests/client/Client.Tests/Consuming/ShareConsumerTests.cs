@@ -40,8 +40,13 @@ public abstract class ShareConsumerTests(IServer server) : ConsumerTest(server)
             {
                 if (record.Value != 3)
                 {
-                    first.Acknowledge(
-                        record, record.Value == 0 ? Acknowledgement.Accept : record.Value == 1 ? Acknowledgement.Reject : Acknowledgement.Release);
+                    var acknowledgement = record.Value switch
+                    {
+                        0 => Acknowledgement.Accept,
+                        1 => Acknowledgement.Reject,
+                        _ => Acknowledgement.Release,
+                    };
+                    first.Acknowledge(record, acknowledgement);
                     Assert.Throws<InvalidOperationException>(() => first.Acknowledge(record));
                 }
             }

@@ -5,7 +5,7 @@ using Milena.Support;
 
 namespace Milena.Client.Tests.Gateways;
 
-/// <summary>Frames on their way: cut, held back while the other side has much to take, and put together again.</summary>
+/// <summary>Splitting, backpressure and reassembly of frames.</summary>
 public sealed class FlowControlTests
 {
     /// <summary>Replaced as a whole: a sender that waited goes on in another thread.</summary>

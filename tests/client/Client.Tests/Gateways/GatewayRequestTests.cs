@@ -102,8 +102,11 @@ public sealed class GatewayRequestTests
     [Fact]
     public async Task A_handler_that_fails_ends_the_session_and_no_other()
     {
-        await using var gateway = GatewayInTest.With(
-            (context, request) => request is MetadataRequest ? throw new InvalidOperationException("a bug") : HandleAsync(context, request));
+        await using var gateway = GatewayInTest.With((context, request) => request switch
+        {
+            MetadataRequest => throw new InvalidOperationException("a bug"),
+            _ => HandleAsync(context, request),
+        });
         await using var connection = await gateway.ConnectAsync();
         await using var other = await gateway.ConnectAsync();
         var underWay = RequestAsync<FetchResponse>(other, ApiKey.Fetch, new FetchRequest());

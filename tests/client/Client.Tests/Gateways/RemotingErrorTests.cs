@@ -74,8 +74,13 @@ public sealed class RemotingErrorTests
     [Fact]
     public async Task A_node_that_leaves_a_piece_out()
     {
-        await using var node = new GatewayInTest(Props.Create(() => new Scripted((message, _) =>
-            message is OpenSession ? new SessionOpened(1, 1000) : message is Piece ? Piece.Of(77, new byte[Piece.HeaderBytes + 1]) : null)));
+        Func<object, IActorRef, ISessionMessage?> respondWithGap = (message, _) => message switch
+        {
+            OpenSession => new SessionOpened(1, 1000),
+            Piece => Piece.Of(77, new byte[Piece.HeaderBytes + 1]),
+            _ => null,
+        };
+        await using var node = new GatewayInTest(Props.Create(() => new Scripted(respondWithGap)));
         Assert.Contains("a piece is missing", (await Assert.ThrowsAsync<IOException>(() => node.ConnectAsync())).Message, StringComparison.Ordinal);
     }
 

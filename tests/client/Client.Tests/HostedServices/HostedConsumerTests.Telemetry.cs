@@ -31,9 +31,15 @@ public sealed partial class HostedConsumerTests
         using var host = await StartAsync(services =>
         {
             services.AddMilenaClient(Address).AddSingleton(_events).AddMilenaMiddleware<Outer>().AddMilenaMiddleware<Inner>();
-            _ = name == "traced-batch"
-                ? services.AddMilenaBatchConsumer<string, int, FailsOnce>([name], name, FastRetries with { Consumer = Quick })
-                : services.AddMilenaConsumer<string, int, FailsOnce>([name], name, FastRetries with { Consumer = Quick });
+            var options = FastRetries with { Consumer = Quick };
+            if (name == "traced-batch")
+            {
+                services.AddMilenaBatchConsumer<string, int, FailsOnce>([name], name, options);
+            }
+            else
+            {
+                services.AddMilenaConsumer<string, int, FailsOnce>([name], name, options);
+            }
         });
         await WhenCommittedAsync(name, 1);
         await host.StopAsync(Deadline);
@@ -49,14 +55,22 @@ public sealed partial class HostedConsumerTests
         await SendAsync("sick", 1);
         var repaired = Signal();
         using var host = await StartAsync(services => services.AddMilenaClient(Address).AddHealthChecks().AddMilenaConsumers().Services
-            .AddMilenaConsumer<string, int>(
-                "sick", "sick", (_, _, _) => repaired.Task.IsCompleted ? repaired.Task : throw new InvalidOperationException("not yet"),
-                FastRetries));
+            .AddMilenaConsumer<string, int>("sick", "sick", (_, _, _) => FailUntilRepaired(), FastRetries));
         await UntilHealthAsync(host, HealthStatus.Degraded, "Group sick: sick-0, offset 0");
         repaired.SetResult();
         await UntilHealthAsync(host, HealthStatus.Healthy);
         await host.StopAsync(Deadline);
         await UntilHealthAsync(host, HealthStatus.Unhealthy, "stopped");
+
+        Task FailUntilRepaired()
+        {
+            if (!repaired.Task.IsCompleted)
+            {
+                throw new InvalidOperationException("not yet");
+            }
+
+            return repaired.Task;
+        }
     }
 
     [Fact]
@@ -86,8 +100,11 @@ public sealed partial class HostedConsumerTests
 
     /// <summary>Polls, as the users of a health check do. It has no signal, because some of its findings come from elapsed time alone.</summary>
     private Task UntilHealthAsync(IHost host, HealthStatus status, string reason = "") => Wait.UntilAsync(async () =>
-        (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Deadline)).Entries["milena-consumers"] is var entry
-        && entry.Status == status && entry.Description!.Contains(reason, StringComparison.Ordinal));
+    {
+        var report = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(Deadline);
+        var entry = report.Entries["milena-consumers"];
+        return entry.Status == status && entry.Description!.Contains(reason, StringComparison.Ordinal);
+    });
 
     private sealed class Outer(Recorded<string> events) : IConsumerMiddleware
     {
@@ -114,7 +131,12 @@ public sealed partial class HostedConsumerTests
 
         public Task HandleAsync(IReadOnlyList<ConsumedRecord<string, int>> records, CancellationToken stopping)
         {
-            events.Add(events.Count > 2 ? "handled" : throw new InvalidOperationException("once"));
+            if (events.Count <= 2)
+            {
+                throw new InvalidOperationException("once");
+            }
+
+            events.Add("handled");
             return Task.CompletedTask;
         }
     }

@@ -73,7 +73,8 @@ public sealed partial class HostedConsumerTests
 
         public ValueTask PrepareToReadAsync(ReadOnlySpan<byte> bytes, RecordPart part, CancellationToken cancellation = default)
         {
-            if (++_fetches == 1)
+            _fetches++;
+            if (_fetches == 1)
             {
                 throw new IOException("The registry is away.");
             }

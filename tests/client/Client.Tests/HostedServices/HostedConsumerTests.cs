@@ -44,7 +44,15 @@ public sealed partial class HostedConsumerTests(NodeFixture node) : HostTest(nod
             (record, _, _) =>
             {
                 _events.Add($"{record.Value}");
-                if (record.Value == 2 && ++attempts < 5) throw new InvalidOperationException("not yet");
+                if (record.Value == 2)
+                {
+                    attempts++;
+                    if (attempts < 5)
+                    {
+                        throw new InvalidOperationException("not yet");
+                    }
+                }
+
                 if (record.Value == 3) done.SetResult();
                 return Task.CompletedTask;
             },

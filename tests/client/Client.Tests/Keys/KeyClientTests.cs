@@ -43,7 +43,9 @@ public sealed class KeyClientTests(NodeFixture node)
         var appended = new List<(long Expected, long Version)>();
         await Task.WhenAll(Enumerable.Range(0, 18).Select(writer => Task.Run(async () =>
         {
-            for (var (done, expected) = (0, KeyVersion.None); done < 25;)
+            var done = 0;
+            var expected = KeyVersion.None;
+            while (done < 25)
             {
                 try
                 {

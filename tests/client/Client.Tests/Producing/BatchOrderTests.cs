@@ -40,7 +40,8 @@ public sealed class BatchOrderTests
         _queue.Returned(Take()!, isWritten: true);
         var last = Take()!;
         var first = Take()!;
-        (last.BaseSequence, first.BaseSequence) = (int.MaxValue, 0);
+        last.BaseSequence = int.MaxValue;
+        first.BaseSequence = 0;
         _queue.SendAgain(first, TimeSpan.Zero);
         _queue.SendAgain(last, TimeSpan.Zero);
         Assert.Same(last, Take());

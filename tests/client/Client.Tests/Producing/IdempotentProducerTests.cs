@@ -32,7 +32,12 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
                 brokers.MoveLeader(failure.Next(partitions));
             }
 
-            return bytes > 700 ? ErrorCode.MessageTooLarge : numbers.Any(IsRejected) ? ErrorCode.InvalidRecord : ErrorCode.None;
+            if (bytes > 700)
+            {
+                return ErrorCode.MessageTooLarge;
+            }
+
+            return numbers.Any(IsRejected) ? ErrorCode.InvalidRecord : ErrorCode.None;
         };
         var areNamed = seed % 2 == 0;
         brokers.Names = number => areNamed && IsRejected(number);
@@ -110,12 +115,10 @@ public sealed class IdempotentProducerTests(ITestOutputHelper output)
         const int count = 300;
         var random = new Random(seed);
         output.WriteLine($"seed {seed}");
-        var brokers = new ModelBrokers(partitions: 1)
-        {
-            // Without sequences, a lost response means a record that is written twice.
-            Network = _ => random.Next(4) == 0 ? Fate.LostRequest : Fate.Responded,
-            Error = (_, bytes) => bytes > 300 ? ErrorCode.MessageTooLarge : ErrorCode.None,
-        };
+        var brokers = new ModelBrokers(partitions: 1);
+        // Without sequences, a lost response means a record that is written twice.
+        brokers.Network = _ => random.Next(4) == 0 ? Fate.LostRequest : Fate.Responded;
+        brokers.Error = (_, bytes) => bytes > 300 ? ErrorCode.MessageTooLarge : ErrorCode.None;
         await using var client = Connect(
             brokers, new ProducerOptions { BatchBytes = 900, Linger = TimeSpan.Zero, Idempotent = false, MaxInFlight = 1 });
         await Task.WhenAll(Enumerable.Range(0, count).Select(number => client.SendAsync(ModelBrokers.Topic, (string?)null, number).AsTask()))

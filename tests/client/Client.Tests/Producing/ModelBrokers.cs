@@ -36,7 +36,7 @@ internal sealed class ModelBrokers(int partitions) : ITransport
     /// <summary>Says what the network does with a request, which has the numbers of all its records.</summary>
     public Func<IReadOnlyList<int>, Fate> Network { get; set; } = _ => Fate.Responded;
 
-    /// <summary>Says what a broker has against a batch, by its numbers and its size.</summary>
+    /// <summary>Chooses the error for a batch, given its numbers and its size.</summary>
     public Func<IReadOnlyList<int>, int, ErrorCode> Error { get; set; } = (_, _) => ErrorCode.None;
 
     /// <summary>Says what a broker responds for a batch that it has just written.</summary>
@@ -48,10 +48,10 @@ internal sealed class ModelBrokers(int partitions) : ITransport
     /// <summary>Called for each request but those for produce and metadata; may throw.</summary>
     public Func<IRequestMessage, IResponseMessage?> Other { get; set; } = _ => null;
 
-    /// <summary>The response to any other request is on its way as long as this takes, unless the client gives it up.</summary>
+    /// <summary>Delays the response to any other request, unless the client cancels the request.</summary>
     public Func<IRequestMessage, Task> Pause { get; set; } = _ => Task.CompletedTask;
 
-    /// <summary>The response to a produce request is on its way as long as this takes.</summary>
+    /// <summary>Delays the response to a produce request.</summary>
     public Func<Task> Latency { get; set; } = () => Task.CompletedTask;
 
     /// <summary>A connection takes as long as this to open.</summary>

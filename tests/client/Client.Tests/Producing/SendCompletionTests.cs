@@ -24,7 +24,11 @@ public sealed class SendCompletionTests
     [Fact]
     public async Task A_cluster_that_gives_no_producer_ids_is_an_error()
     {
-        _brokers.Other = request => request is InitProducerIdRequest ? throw new NotSupportedException("no producer ids") : null;
+        _brokers.Other = request => request switch
+        {
+            InitProducerIdRequest => throw new NotSupportedException("no producer ids"),
+            _ => null,
+        };
         await using var client = Connect(new ProducerOptions());
         Assert.Equal(ErrorCode.UnsupportedVersion, (await Assert.ThrowsAsync<ClientException>(() => SendAsync(client.Producer, 1))).Code);
         _brokers.Other = request =>
@@ -50,7 +54,19 @@ public sealed class SendCompletionTests
     public async Task A_partitioner_that_throws_takes_no_space()
     {
         await using var client = Connect(
-            new ProducerOptions { BufferBytes = 1000, Partitioner = (_, key, _, _) => key.Length > 0 ? throw new FormatException() : 0 });
+            new ProducerOptions
+            {
+                BufferBytes = 1000,
+                Partitioner = (_, key, _, _) =>
+                {
+                    if (key.Length > 0)
+                    {
+                        throw new FormatException();
+                    }
+
+                    return 0;
+                },
+            });
         await SendAsync(client.Producer, 0);
         for (var attempt = 0; attempt < 100; attempt++)
         {

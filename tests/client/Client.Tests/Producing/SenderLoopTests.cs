@@ -13,13 +13,25 @@ public sealed class SenderLoopTests
     public async Task A_record_for_a_deleted_topic_does_not_ask_for_metadata_without_a_pause()
     {
         _brokers.Error = (_, _) => ErrorCode.UnknownTopicOrPartition;
-        _brokers.Other = request => request is MetadataRequest && ++_metadataRequests > 1
-            ? new MetadataResponse
+        _brokers.Other = request =>
+        {
+            if (request is not MetadataRequest)
+            {
+                return null;
+            }
+
+            _metadataRequests++;
+            if (_metadataRequests <= 1)
+            {
+                return null;
+            }
+
+            return new MetadataResponse
             {
                 Brokers = [new() { NodeId = 1, Host = "one", Port = 1 }],
                 Topics = [new() { Name = ModelBrokers.Topic, ErrorCode = ErrorCode.UnknownTopicOrPartition }],
-            }
-            : null;
+            };
+        };
         var producer = new ProducerOptions { DeliveryTimeout = TimeSpan.FromMilliseconds(500) };
         var options = new ClientOptions { RetryBackoff = TimeSpan.FromHours(1), Producer = producer };
         await using var client = MilenaClient.Connect(_brokers, "model:1", options);
@@ -52,10 +64,7 @@ public sealed class SenderLoopTests
     [Fact]
     public async Task The_sender_outlives_an_unexpected_exception_and_logs_it()
     {
-        var asked = 0;
-        _brokers.Other = request => request is InitProducerIdRequest && ++asked == 1
-            ? new InitProducerIdResponse { ErrorCode = ErrorCode.CoordinatorLoadInProgress }
-            : null;
+        RejectInitProducerId(times: 1);
         var logs = new CapturedLogs { Heard = FailOnWaiting };
         var client = MilenaClient.Connect(_brokers, "model:1", new ClientOptions { Logs = logs });
 
@@ -77,10 +86,7 @@ public sealed class SenderLoopTests
     [Fact]
     public async Task Waiting_records_are_not_logged_for_each_attempt()
     {
-        var asked = 0;
-        _brokers.Other = request => request is InitProducerIdRequest && ++asked <= 10
-            ? new InitProducerIdResponse { ErrorCode = ErrorCode.CoordinatorLoadInProgress }
-            : null;
+        RejectInitProducerId(times: 10);
         var logs = new CapturedLogs();
         var options = new ClientOptions { Logs = logs, RetryBackoff = TimeSpan.FromMilliseconds(1) };
         await using var client = MilenaClient.Connect(_brokers, "model:1", options);
@@ -97,7 +103,14 @@ public sealed class SenderLoopTests
         var failures = 0;
         _brokers.Error = (_, _) => Volatile.Read(ref failures) > 0 ? ErrorCode.NotLeaderOrFollower : ErrorCode.None;
         _brokers.Other = request =>
-            request is MetadataRequest && Interlocked.Decrement(ref failures) >= 0 ? throw new IOException("The cable is out.") : null;
+        {
+            if (request is MetadataRequest && Interlocked.Decrement(ref failures) >= 0)
+            {
+                throw new IOException("The cable is out.");
+            }
+
+            return null;
+        };
         var options = new ClientOptions { Logs = logs, RetryBackoff = TimeSpan.FromMilliseconds(1), RetryBackoffMax = TimeSpan.FromMilliseconds(1) };
         await using var client = MilenaClient.Connect(_brokers, "model:1", options);
         await SendAsync(client);
@@ -112,4 +125,19 @@ public sealed class SenderLoopTests
 
     private static Task<RecordPosition> SendAsync(MilenaClient client) =>
         client.Producer.SendAsync(ModelBrokers.Topic, null, 7, Serdes.For<string>(), Serdes.For<int>()).AsTask().InTime();
+
+    private void RejectInitProducerId(int times)
+    {
+        var rejections = 0;
+        _brokers.Other = request =>
+        {
+            if (request is not InitProducerIdRequest || rejections >= times)
+            {
+                return null;
+            }
+
+            rejections++;
+            return new InitProducerIdResponse { ErrorCode = ErrorCode.CoordinatorLoadInProgress };
+        };
+    }
 }

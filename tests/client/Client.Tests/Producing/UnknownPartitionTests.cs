@@ -92,7 +92,16 @@ public sealed class UnknownPartitionTests
         });
         _brokers.Other = request => request is MetadataRequest ? onePartition : null;
         Assert.Equal(1, await client.Producer.CountPartitionsAsync(ModelBrokers.Topic).InTime());
-        _brokers.Other = request => request is MetadataRequest && ++_refreshes <= staleRefreshes ? onePartition : null;
+        _brokers.Other = request =>
+        {
+            if (request is not MetadataRequest)
+            {
+                return null;
+            }
+
+            _refreshes++;
+            return _refreshes <= staleRefreshes ? onePartition : null;
+        };
         return client;
     }
 }

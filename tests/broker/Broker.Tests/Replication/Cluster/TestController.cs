@@ -8,7 +8,7 @@ using Milena.Support;
 
 namespace Milena.Broker.Tests.Replication;
 
-/// <summary>A product's controller that decides when the test says so, without a quorum, and tells each broker as late as the test wants.</summary>
+/// <summary>The real controller logic without a quorum. The test sets when it decides and when each broker is notified.</summary>
 internal sealed class TestController
 {
     private const string ClusterId = "cluster";
@@ -95,7 +95,7 @@ internal sealed class TestController
             },
             context));
 
-    /// <summary>A broker comes, as an incarnation that may lack what the one before held, and is let in.</summary>
+    /// <summary>Registers and unfences a new incarnation of a broker, which may have lost data.</summary>
     public void Register(int broker, MetadataStore store, IReadOnlyList<Guid> directories, long previousEpoch = -1)
     {
         var request = new BrokerRegistrationRequest
@@ -194,10 +194,10 @@ internal sealed class TestController
     public BrokerHeartbeatResponse DirectoriesFailed(int broker, IReadOnlyList<Guid> offline) =>
         Beat(broker, beat => beat.OfflineLogDirs = [.. offline]);
 
-    private BrokerHeartbeatResponse Beat(int broker, Action<BrokerHeartbeatRequest> say) => Decide<BrokerHeartbeatResponse>(context =>
+    private BrokerHeartbeatResponse Beat(int broker, Action<BrokerHeartbeatRequest> configure) => Decide<BrokerHeartbeatResponse>(context =>
     {
         var beat = new BrokerHeartbeatRequest { BrokerId = broker, BrokerEpoch = Image.Brokers[broker].Epoch };
-        say(beat);
+        configure(beat);
         return BrokerHeartbeatDecision.Decide(Image, beat, context);
     });
 

@@ -255,7 +255,12 @@ internal sealed class TestNode : IAsyncDisposable
         {
             var name = envelope.Id.ToString().Replace('/', '.');
             var child = Context.Child(name);
-            (child.IsNobody() ? Context.ActorOf(ReplicaActor.Props(host, envelope.Id), name) : child).Tell(envelope.Message, ActorRefs.NoSender);
+            if (child.IsNobody())
+            {
+                child = Context.ActorOf(ReplicaActor.Props(host, envelope.Id), name);
+            }
+
+            child.Tell(envelope.Message, ActorRefs.NoSender);
         });
     }
 }

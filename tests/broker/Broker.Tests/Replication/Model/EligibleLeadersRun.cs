@@ -141,9 +141,17 @@ internal sealed class EligibleLeadersRun
     {
         var before = Partition;
         action();
-        _done.Add(ReferenceEquals(before, Partition)
-            ? what
-            : $"{what}: replicas {string.Join(',', Partition.Replicas)}, in sync {string.Join(',', Partition.Isr)}, eligible {string.Join(',', Partition.EligibleLeaderReplicas)}, leader {Partition.Leader} in epoch {Partition.LeaderEpoch}");
+        if (ReferenceEquals(before, Partition))
+        {
+            _done.Add(what);
+            return;
+        }
+
+        var replicas = string.Join(',', Partition.Replicas);
+        var isr = string.Join(',', Partition.Isr);
+        var eligible = string.Join(',', Partition.EligibleLeaderReplicas);
+        _done.Add($"{what}: replicas {replicas}, in sync {isr}, eligible {eligible}, "
+            + $"leader {Partition.Leader} in epoch {Partition.LeaderEpoch}");
     }
 
     private void Append(ModelBroker broker)
@@ -163,9 +171,14 @@ internal sealed class EligibleLeadersRun
             return;
         }
 
-        // The leader takes the fetches of the incarnation that it knows of, in its own epoch.
-        if (_brokers.GetValueOrDefault(known.Leader) is { Leader: { } leader } from && from != follower
-            && leader.LeaderEpoch == known.LeaderEpoch && known.Replicas.Contains(follower.Id)
+        if (_brokers.GetValueOrDefault(known.Leader) is not { Leader: { } leader } from || from == follower)
+        {
+            return;
+        }
+
+        // The leader accepts a fetch only with its own leader epoch and the broker epoch that it knows.
+        if (leader.LeaderEpoch == known.LeaderEpoch
+            && known.Replicas.Contains(follower.Id)
             && from.Known.Brokers.GetValueOrDefault(follower.Id)?.Epoch == follower.BrokerEpoch)
         {
             Do($"{follower.Id} fetches from {from.Id}", () => follower.Fetch(from, _random.Next(4), _nowMs));
@@ -195,27 +208,27 @@ internal sealed class EligibleLeadersRun
 
     private void Decide()
     {
-        if (!_proposals.TryDequeue(out var asked))
+        if (!_proposals.TryDequeue(out var pending))
         {
             return;
         }
 
         var request = new AlterPartitionRequest
         {
-            BrokerId = asked.Leader.Id,
-            BrokerEpoch = asked.BrokerEpoch,
+            BrokerId = pending.Leader.Id,
+            BrokerEpoch = pending.BrokerEpoch,
             Topics = [new() { TopicId = TopicId, Partitions = [new()
             {
-                LeaderEpoch = asked.Proposal.LeaderEpoch,
-                PartitionEpoch = asked.Proposal.PartitionEpoch,
+                LeaderEpoch = pending.Proposal.LeaderEpoch,
+                PartitionEpoch = pending.Proposal.PartitionEpoch,
                 NewIsrWithEpochs =
                 [
-                    .. asked.Proposal.Isr.Select(
+                    .. pending.Proposal.Isr.Select(
                         member => new AlterPartitionRequest.BrokerState { BrokerId = member.BrokerId, BrokerEpoch = member.BrokerEpoch })
                 ],
             }] }],
         };
-        Do($"{asked.Leader.Id} asks for {string.Join(',', asked.Proposal.Isr.Select(member => member.BrokerId))}", () =>
+        Do($"{pending.Leader.Id} asks for {string.Join(',', pending.Proposal.Isr.Select(member => member.BrokerId))}", () =>
         {
             var decision = AlterPartitionDecision.Decide(Image, request, _context);
             Commit(decision.Records);
@@ -223,7 +236,7 @@ internal sealed class EligibleLeadersRun
             {
                 var partition = response.Topics[0].Partitions[0];
                 _responses.Add(
-                    (asked.Leader, asked.Proposal,
+                    (pending.Leader, pending.Proposal,
                         new IsrResponse(partition.ErrorCode, partition.LeaderEpoch, partition.PartitionEpoch, [.. partition.Isr]),
                         _history.Count - 1));
             }
@@ -253,7 +266,12 @@ internal sealed class EligibleLeadersRun
 
     private void Return(ModelBroker broker)
     {
-        broker = _brokers.Values.FirstOrDefault(modelBroker => !modelBroker.IsRunning) is { } down && _random.Next(2) == 0 ? down : broker;
+        var stoppedBroker = _brokers.Values.FirstOrDefault(candidate => !candidate.IsRunning);
+        if (stoppedBroker is not null && _random.Next(2) == 0)
+        {
+            broker = stoppedBroker;
+        }
+
         if (!broker.IsRunning)
         {
             Do($"{broker.Id} registers, after {broker.CleanEpoch}", () => Register(broker));
@@ -350,7 +368,7 @@ internal sealed class EligibleLeadersRun
             return;
         }
 
-        var was = Find(Image);
+        var previous = Find(Image);
         var delta = new MetadataDelta(Image);
         foreach (var record in records)
         {
@@ -358,21 +376,21 @@ internal sealed class EligibleLeadersRun
         }
 
         _history.Add(delta.Apply(_history.Count, epoch: 1));
-        if (was is not null && Partition.Leader != was.Leader && Partition.Leader != PartitionRegistration.NoLeader)
+        if (previous is not null && Partition.Leader != previous.Leader && Partition.Leader != PartitionRegistration.NoLeader)
         {
-            Elected(was);
+            Elected(previous);
         }
     }
 
-    private void Elected(PartitionRegistration was)
+    private void Elected(PartitionRegistration previous)
     {
-        if (was.EligibleLeaderReplicas.Contains(Partition.Leader))
+        if (previous.EligibleLeaderReplicas.Contains(Partition.Leader))
         {
             ElectionsOfEligible++;
         }
-        else if (!was.Isr.Contains(Partition.Leader))
+        else if (!previous.Isr.Contains(Partition.Leader))
         {
-            // Of those who surely had everything nobody was left: what the last leader lacks is lost.
+            // An unclean election: committed records that the new leader lacks are lost.
             var shared = ModelBroker.Shared(_committed, _brokers[Partition.Leader].Log);
             _committed.RemoveRange(shared, _committed.Count - shared);
             _uncleanEpoch = Partition.LeaderEpoch;

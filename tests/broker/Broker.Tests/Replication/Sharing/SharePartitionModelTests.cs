@@ -116,12 +116,23 @@ public sealed class SharePartitionModelTests
 
             foreach (var offset in _log.Where(batch => batch.HasRecords).SelectMany(batch => Offsets(batch.First, batch.Last)))
             {
-                Assert.True(
-                    _accepted.Contains(offset) || offset < _logStart || (_limits.KeepsDeadLetters
-                        ? _inQueue.Contains(offset)
-                        : _rejected.Contains(offset) || _deliveries.GetValueOrDefault(offset) >= _limits.MaxDeliveries),
-                    $"Record {offset} is lost.");
+                Assert.True(IsAccountedFor(offset), $"Record {offset} is lost.");
             }
+        }
+
+        private bool IsAccountedFor(long offset)
+        {
+            if (_accepted.Contains(offset) || offset < _logStart)
+            {
+                return true;
+            }
+
+            if (_limits.KeepsDeadLetters)
+            {
+                return _inQueue.Contains(offset);
+            }
+
+            return _rejected.Contains(offset) || _deliveries.GetValueOrDefault(offset) >= _limits.MaxDeliveries;
         }
 
         private static IEnumerable<long> Offsets(long first, long last) =>
@@ -166,13 +177,13 @@ public sealed class SharePartitionModelTests
 
         private void Respond(string member)
         {
-            var held = _partition.Flight.Where(range => range.State == DeliveryState.Acquired && range.Member == member).ToList();
-            if (held.Count == 0)
+            var acquired = _partition.Flight.Where(range => range.State == DeliveryState.Acquired && range.Member == member).ToList();
+            if (acquired.Count == 0)
             {
                 return;
             }
 
-            var range = held[random.Next(held.Count)];
+            var range = acquired[random.Next(acquired.Count)];
             var first = range.First + random.Next((int)range.Count);
             var last = first + random.Next((int)(range.Last - first) + 1);
             var types = random.Next(2) == 0

@@ -85,7 +85,11 @@ public abstract class DatabaseTest(NodeFixture node) : HostTest(node), IClassFix
             services.AddDbContext<SalesDb>(options => Connect(options.AddInterceptors(new Commands(before, _written))));
             if (hasRelay)
             {
-                services.AddMilenaOutbox<SalesDb>(options => (options.PollInterval, options.Lease) = (TimeSpan.FromMilliseconds(50), Lease));
+                services.AddMilenaOutbox<SalesDb>(options =>
+                {
+                    options.PollInterval = TimeSpan.FromMilliseconds(50);
+                    options.Lease = Lease;
+                });
             }
 
             more?.Invoke(services);
