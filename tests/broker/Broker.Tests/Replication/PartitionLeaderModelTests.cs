@@ -69,7 +69,8 @@ public sealed class PartitionLeaderModelTests
             switch (_random.Next(8))
             {
                 case 0 or 1:
-                    _leader.Appended(_held[1] += _random.Next(1, 5));
+                    _held[1] += _random.Next(1, 5);
+                    _leader.Appended(_held[1]);
                     break;
                 case 2 or 3:
                     Fetch(_random.Next(2, 4));
@@ -105,7 +106,7 @@ public sealed class PartitionLeaderModelTests
             }
 
             _highWatermark = _leader.HighWatermark;
-            // Who of them is elected next must hold it, whichever of the sets is in force by then.
+            // Any ISR member may be elected next, so each must hold all records below the high watermark.
             Assert.All(
                 _committed.Isr,
                 member => Assert.True(_held[member] >= _highWatermark, $"{member} is in sync and holds {_held[member]} of {_highWatermark}."));

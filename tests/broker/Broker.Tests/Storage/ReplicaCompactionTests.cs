@@ -156,8 +156,8 @@ public sealed class ReplicaCompactionTests
             var producerId = _open.Order().First();
             var commits = _random.Next(2) == 0;
             _open.Remove(producerId);
-            _written.Add(
-                new Written(Append(Batches.Marker(producerId, 0, commits, timestampMs: _leader.Environment.NowMs)), producerId, commits, "", null));
+            var offset = Append(Batches.Marker(producerId, 0, commits, timestampMs: _leader.Environment.NowMs));
+            _written.Add(new Written(offset, producerId, commits, "", null));
         }
 
         // Sequences are not what this is about.
@@ -206,9 +206,22 @@ public sealed class ReplicaCompactionTests
         }
 
         private static IEnumerable<Written> Committed(List<Written> written) => written.Where((record, i) =>
-            record.Commits is null
-                && (record.ProducerId < 0
-                    || written.Skip(i).FirstOrDefault(later => later.ProducerId == record.ProducerId && later.Commits is not null)?.Commits == true));
+        {
+            var isMarker = record.Commits is not null;
+            if (isMarker)
+            {
+                return false;
+            }
+
+            if (record.ProducerId < 0)
+            {
+                return true;
+            }
+
+            var marker = written.Skip(i)
+                .FirstOrDefault(later => later.ProducerId == record.ProducerId && later.Commits is not null);
+            return marker?.Commits == true;
+        });
 
         private static List<Written> Read(Log log, long stable)
         {
@@ -216,13 +229,13 @@ public sealed class ReplicaCompactionTests
             var records = new List<Written>();
             LogReplay.Run(log, log.LogStartOffset, stable, (in RecordBatchHeader header, in RecordView record) =>
             {
-                if (!aborted.IsAborted(header)) records.Add(
-                    new Written(
-                        header.BaseOffset + record.OffsetDelta,
-                        -1,
-                        null,
-                        Encoding.ASCII.GetString(record.Key),
-                        record.HasValue ? Encoding.ASCII.GetString(record.Value) : null));
+                if (!aborted.IsAborted(header))
+                {
+                    var offset = header.BaseOffset + record.OffsetDelta;
+                    var key = Encoding.ASCII.GetString(record.Key);
+                    var value = record.HasValue ? Encoding.ASCII.GetString(record.Value) : null;
+                    records.Add(new Written(offset, ProducerId: -1, Commits: null, key, value));
+                }
             });
             return records;
         }

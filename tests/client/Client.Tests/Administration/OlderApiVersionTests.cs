@@ -127,7 +127,8 @@ public abstract class OlderApiVersionTests(IAdminServer server) : Administration
 
         public short VersionOf(ApiKey key)
         {
-            if (!_versions.TryFind(key, out var newest) || key == _absent || (_age == int.MaxValue && !Oldest.ContainsKey(key)))
+            var isTooNew = _age == int.MaxValue && !Oldest.ContainsKey(key);
+            if (!_versions.TryFind(key, out var newest) || key == _absent || isTooNew)
             {
                 throw new NotSupportedException($"{key} is not served.");
             }

@@ -217,11 +217,18 @@ public sealed partial class AssignorTests
         }
 
         /// <param name="units">The partitions of a unit go to one member.</param>
-        public IEnumerable<Dictionary<string, List<TopicPartition>>> AllAssignments(List<TopicPartition[]> units) => units.Count == 0
-            ? [members.ToDictionary(member => member.MemberId, _ => new List<TopicPartition>())]
-            : from rest in AllAssignments(units[1..])
-              from member in SubscribersOf(units[0][0].Topic)
-              select new Dictionary<string, List<TopicPartition>>(rest) { [member] = [.. rest[member], .. units[0]] };
+        public IEnumerable<Dictionary<string, List<TopicPartition>>> AllAssignments(List<TopicPartition[]> units)
+        {
+            if (units.Count == 0)
+            {
+                return [members.ToDictionary(member => member.MemberId, _ => new List<TopicPartition>())];
+            }
+
+            return
+                from rest in AllAssignments(units[1..])
+                from member in SubscribersOf(units[0][0].Topic)
+                select new Dictionary<string, List<TopicPartition>>(rest) { [member] = [.. rest[member], .. units[0]] };
+        }
 
         private static Dictionary<TopicPartition, (int Generation, string? Member)> OwnersOf(List<MemberSubscription> members)
         {

@@ -45,7 +45,7 @@ internal sealed class ModelBrokers(int partitions) : ITransport
     /// <summary>Says which numbers a broker names when it refuses their batch with <see cref="ErrorCode.InvalidRecord"/>.</summary>
     public Func<int, bool> Names { get; set; } = _ => false;
 
-    /// <summary>Called for each request but those for produce and metadata; may throw.</summary>
+    /// <summary>Called for each request except Produce. It may throw, or return null for the default response.</summary>
     public Func<IRequestMessage, IResponseMessage?> Other { get; set; } = _ => null;
 
     /// <summary>Delays the response to any other request, unless the client cancels the request.</summary>
@@ -133,11 +133,15 @@ internal sealed class ModelBrokers(int partitions) : ITransport
         response.ErrorCode = partition.Leader != broker ? ErrorCode.NotLeaderOrFollower : Error(numbers, batch.Length);
         if (response.ErrorCode != ErrorCode.None)
         {
-            response.RecordErrors = response.ErrorCode != ErrorCode.InvalidRecord ? [] :
-                [
-                    .. numbers.Index().Where(entry => Names(entry.Item)).Select(
-                        entry => new ProduceResponse.BatchIndexAndErrorMessage { BatchIndex = entry.Index, BatchIndexErrorMessage = $"not {entry.Item}" })
-                ];
+            response.RecordErrors = [];
+            if (response.ErrorCode == ErrorCode.InvalidRecord)
+            {
+                foreach (var (index, number) in numbers.Index().Where(entry => Names(entry.Item)))
+                {
+                    response.RecordErrors.Add(new() { BatchIndex = index, BatchIndexErrorMessage = $"not {number}" });
+                }
+            }
+
             return response;
         }
 
@@ -161,7 +165,8 @@ internal sealed class ModelBrokers(int partitions) : ITransport
             }
             else
             {
-                partition.Producers.Add(header.ProducerId, known = []);
+                known = [];
+                partition.Producers.Add(header.ProducerId, known);
             }
 
             known.Add((header.BaseSequence, next, partition.Log.Count));
@@ -199,8 +204,15 @@ internal sealed class ModelBrokers(int partitions) : ITransport
         {
             // What the broker does, it does in the order of the calls.
             var response = Do(request);
-            await (request is ProduceRequest ? Task.CompletedTask : brokers.Pause(request)).WaitAsync(cancellation).ConfigureAwait(false);
-            await Task.WhenAny(request is ProduceRequest ? brokers.Latency() : Task.CompletedTask, _broken.Task).ConfigureAwait(false);
+            if (request is ProduceRequest)
+            {
+                await Task.WhenAny(brokers.Latency(), _broken.Task).ConfigureAwait(false);
+            }
+            else
+            {
+                await brokers.Pause(request).WaitAsync(cancellation).ConfigureAwait(false);
+            }
+
             if (IsClosed)
             {
                 throw new IOException("The connection is lost.");

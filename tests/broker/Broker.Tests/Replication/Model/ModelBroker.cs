@@ -27,7 +27,7 @@ internal sealed class ModelBroker(int id)
     /// <summary>As in the marker of its log directory, -1 without one.</summary>
     public long CleanEpoch { get; set; } = -1;
 
-    /// <summary>It crashed, and has not registered since: what it holds is not what the cluster knows of.</summary>
+    /// <summary>The broker has crashed and not registered since, so the cluster does not know of any data loss.</summary>
     public bool MayLack { get; set; }
 
     /// <summary>The metadata as far as this broker has heard.</summary>
@@ -72,7 +72,7 @@ internal sealed class ModelBroker(int id)
 
     public void LearnHighWatermark() => HighWatermark = Leader?.HighWatermark ?? HighWatermark;
 
-    /// <summary>As a follower does: what the leader does not share is cut, then some records come.</summary>
+    /// <summary>Truncates to the prefix shared with the leader, and then copies some records.</summary>
     public void Fetch(ModelBroker from, int records, long nowMs)
     {
         var shared = Shared(Log, from.Log);
@@ -83,10 +83,10 @@ internal sealed class ModelBroker(int id)
         HighWatermark = Math.Min(from.HighWatermark, Log.Count);
     }
 
-    public static int Shared(List<(int, int)> one, List<(int, int)> other)
+    public static int Shared(List<(int, int)> log, List<(int, int)> other)
     {
         var shared = 0;
-        while (shared < one.Count && shared < other.Count && one[shared] == other[shared])
+        while (shared < log.Count && shared < other.Count && log[shared] == other[shared])
         {
             shared++;
         }
