@@ -150,9 +150,16 @@ public sealed class FaultInjectionTests(ITestOutputHelper output)
         while (true)
         {
             var record = await consumer.NextAsync(killed);
-            await (commitsFirst ? consumer.CommitAsync(record, killed) : Task.CompletedTask);
-            Handle(record);
-            await (commitsFirst ? Task.CompletedTask : consumer.CommitAsync(record, killed));
+            if (commitsFirst)
+            {
+                await consumer.CommitAsync(record, killed);
+                Handle(record);
+            }
+            else
+            {
+                Handle(record);
+                await consumer.CommitAsync(record, killed);
+            }
         }
     }
 }

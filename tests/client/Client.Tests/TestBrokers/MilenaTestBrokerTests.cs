@@ -16,20 +16,20 @@ public sealed class MilenaTestBrokerTests
         await using var broker = await MilenaTestBroker.StartAsync();
         var admin = broker.Client.Admin;
         var deadline = Wait.Token();
-        await ChangesAsync(() => admin.CreateTopicAsync("orders", partitions: 1, cancellation: deadline));
+        await AssertSignalsChangeAsync(() => admin.CreateTopicAsync("orders", partitions: 1, cancellation: deadline));
         await broker.Client.SendAsync("orders", "alice", "2 apples", deadline);
         // It creates the offsets topic, so that the next changes are the coordinator's alone.
         await admin.ListGroupOffsetsAsync("billing", deadline);
         await using (var consumer = broker.Client.CreateConsumer<string, string>(["orders"], "billing", new() { AutoCommitInterval = TimeSpan.Zero }))
         {
-            await ChangesAsync(() => consumer.NextAsync(deadline).AsTask());
-            await ChangesAsync(() => consumer.CommitAsync(deadline));
+            await AssertSignalsChangeAsync(() => consumer.NextAsync(deadline).AsTask());
+            await AssertSignalsChangeAsync(() => consumer.CommitAsync(deadline));
         }
 
-        await ChangesAsync(() => broker.KillAsync());
-        await ChangesAsync(() => broker.RestartAsync(cancellation: deadline));
+        await AssertSignalsChangeAsync(() => broker.KillAsync());
+        await AssertSignalsChangeAsync(() => broker.RestartAsync(cancellation: deadline));
 
-        async Task ChangesAsync(Func<Task> cause)
+        async Task AssertSignalsChangeAsync(Func<Task> cause)
         {
             var change = broker.NextChangeAsync();
             await cause();

@@ -28,18 +28,30 @@ public sealed class TestBrokerLeakTests
         var ports = Ports();
         var systems = await RunAsync(Brokers);
         // Threads for the disk end when they had nothing to do for ten seconds.
-        await Wait.UntilAsync(() => Problem() is null, () => Problem() ?? "");
+        await Wait.UntilAsync(() => FindLeak() is null, () => FindLeak() ?? "");
 
-        string? Problem()
+        string? FindLeak()
         {
             GC.Collect();
             GC.WaitForPendingFinalizers();
-            return Threads() > threads + RuntimeThreads ? $"{Threads()} threads, and {threads} before"
-                : Files() is var open && open.Count > files.Count + 5
-                ? $"{open.Count} open files, and {files.Count} before. New: {string.Join(", ", open.Except(files))}"
-                : Ports() > ports + 5 ? $"{Ports()} ports, and {ports} before"
-                : systems.Count(system => system.IsAlive) is var alive and > 1 ? $"{alive} actor systems are still in memory"
-                : null;
+            if (Threads() > threads + RuntimeThreads)
+            {
+                return $"{Threads()} threads, and {threads} before";
+            }
+
+            var open = Files();
+            if (open.Count > files.Count + 5)
+            {
+                return $"{open.Count} open files, and {files.Count} before. New: {string.Join(", ", open.Except(files))}";
+            }
+
+            if (Ports() > ports + 5)
+            {
+                return $"{Ports()} ports, and {ports} before";
+            }
+
+            var alive = systems.Count(system => system.IsAlive);
+            return alive > 1 ? $"{alive} actor systems are still in memory" : null;
         }
     }
 
@@ -84,14 +96,18 @@ public sealed class TestBrokerLeakTests
     }
 
     /// <summary>Assemblies stay open once they are loaded, whenever that is.</summary>
-    private static List<string> Files() => OperatingSystem.IsLinux()
-        ?
-        [
-            .. Directory.GetFiles("/proc/self/fd")
-                .Select(file => $"{Path.GetFileName(file)}={File.ResolveLinkTarget(file, returnFinalTarget: false)}")
-                .Where(file => !file.EndsWith(".dll", StringComparison.Ordinal))
-        ]
-        : [];
+    private static List<string> Files()
+    {
+        if (!OperatingSystem.IsLinux())
+        {
+            return [];
+        }
+
+        return Directory.GetFiles("/proc/self/fd")
+            .Select(file => $"{Path.GetFileName(file)}={File.ResolveLinkTarget(file, returnFinalTarget: false)}")
+            .Where(file => !file.EndsWith(".dll", StringComparison.Ordinal))
+            .ToList();
+    }
 
     /// <summary>
     /// On Linux an open port is an open file. Elsewhere those of other processes count too: they are few beside the 150 that the brokers would leave.

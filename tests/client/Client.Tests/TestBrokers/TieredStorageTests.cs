@@ -232,7 +232,7 @@ public sealed class TieredStorageTests(ObjectServer server) : IClassFixture<Obje
         return Enumerable.Range(0, count).Select(_ => consumer.Consume(Wait.Timeout)?.Message.Value ?? -1).ToList();
     });
 
-    /// <summary>As a consumer does that would rather wait long than be given less than the store gives at once.</summary>
+    /// <summary>Fetches with a long wait, and a minimum size above what one read of the remote store returns.</summary>
     private static Records FetchMuch(MilenaTestBroker broker, int node)
     {
         var request = new FetchRequest
