@@ -86,10 +86,12 @@ async Task ProduceAsync(string prefix, long count)
         var sent = new List<Task>();
         for (var i = 0; i < count; i++)
         {
+            var key = i % 5 == 4 ? null : Encoding.UTF8.GetBytes($"key-{i % 20}");
+            var isTombstone = i % 7 == 6 && key is not null;
             sent.Add(producer.ProduceAsync(topic, new Message<byte[]?, byte[]?>
             {
-                Key = i % 5 == 4 ? null : Encoding.UTF8.GetBytes($"key-{i % 20}"),
-                Value = i % 7 == 6 && i % 5 != 4 ? null : Encoding.UTF8.GetBytes($"value {i} é"),
+                Key = key,
+                Value = isTombstone ? null : Encoding.UTF8.GetBytes($"value {i} é"),
                 Headers = new Headers { { "n", Encoding.UTF8.GetBytes(i.ToString(CultureInfo.InvariantCulture)) } },
             }));
         }
@@ -99,20 +101,29 @@ async Task ProduceAsync(string prefix, long count)
     }
 }
 
-IConsumer<byte[]?, byte[]?> Consumer(string group) => new ConsumerBuilder<byte[]?, byte[]?>(new ConsumerConfig(new Dictionary<string, string>(connection))
+IConsumer<byte[]?, byte[]?> Consumer(string group)
 {
-    GroupId = group,
-    EnableAutoCommit = false,
-    AutoOffsetReset = AutoOffsetReset.Earliest,
-    // The coordinator sets the session of members that speak the newer protocol.
-    SessionTimeoutMs = IsNewer() ? null : 10_000,
-    GroupProtocol = IsNewer() ? GroupProtocol.Consumer : GroupProtocol.Classic,
-    HeartbeatIntervalMs = IsNewer() ? null : 300,
-    PartitionAssignmentStrategy =
-        Environment.GetEnvironmentVariable("GROUP_PROTOCOL") == "cooperative" ? PartitionAssignmentStrategy.CooperativeSticky : null,
-}).Build();
+    var protocol = Environment.GetEnvironmentVariable("GROUP_PROTOCOL");
+    var config = new ConsumerConfig(new Dictionary<string, string>(connection))
+    {
+        GroupId = group,
+        EnableAutoCommit = false,
+        AutoOffsetReset = AutoOffsetReset.Earliest,
+        SessionTimeoutMs = 10_000,
+        GroupProtocol = GroupProtocol.Classic,
+        HeartbeatIntervalMs = 300,
+        PartitionAssignmentStrategy = protocol == "cooperative" ? PartitionAssignmentStrategy.CooperativeSticky : null,
+    };
+    if (protocol == "consumer")
+    {
+        // The coordinator sets the session of members that speak the newer protocol.
+        config.GroupProtocol = GroupProtocol.Consumer;
+        config.SessionTimeoutMs = null;
+        config.HeartbeatIntervalMs = null;
+    }
 
-bool IsNewer() => Environment.GetEnvironmentVariable("GROUP_PROTOCOL") == "consumer";
+    return new ConsumerBuilder<byte[]?, byte[]?>(config).Build();
+}
 
 ConsumeResult<byte[]?, byte[]?> Next(IConsumer<byte[]?, byte[]?> consumer) =>
     consumer.Consume(TimeSpan.FromSeconds(170)) ?? throw new TimeoutException("no record");
@@ -164,7 +175,7 @@ void Group(string topic, string group)
             }
             catch (KafkaException)
             {
-                // The group shares out again, and the record is read again.
+                // The group rebalances, and the record is read again.
                 continue;
             }
 

@@ -34,10 +34,13 @@ async Task ProduceAsync(string prefix, int count)
         await using var producer = client.CreateProducer(new ProducerOptions { Compression = codec, Linger = TimeSpan.FromMilliseconds(20) });
         for (var i = 0; i < count; i++)
         {
+            var key = i % 5 == 4 ? null : Encoding.UTF8.GetBytes($"key-{i % 20}");
+            var isTombstone = i % 7 == 6 && key is not null;
+            var value = isTombstone ? null : Encoding.UTF8.GetBytes($"value {i} é");
             await producer.PostAsync(
                 topic,
-                i % 5 == 4 ? null : Encoding.UTF8.GetBytes($"key-{i % 20}"),
-                i % 7 == 6 && i % 5 != 4 ? null : Encoding.UTF8.GetBytes($"value {i} é"),
+                key,
+                value,
                 [new("n", Encoding.UTF8.GetBytes(i.ToString(CultureInfo.InvariantCulture)))]);
         }
 
@@ -131,7 +134,7 @@ async Task GroupAsync(string topic, string group)
             }
             catch (CommitFailedException)
             {
-                // The group shares out again, and the record is read again.
+                // The group rebalances, and the record is read again.
                 continue;
             }
 

@@ -18,18 +18,18 @@ public sealed class BrokerToolTests : IDisposable
         var port = FreePorts.One();
         var added = $"127.0.0.1:{port}";
         _node.Start();
-        Configs(_node.Address, "broker-loggers", "--alter", "--add-config", "Milena.Network=DEBUG");
-        Configs(
+        RunConfigCommand(_node.Address, "broker-loggers", "--alter", "--add-config", "Milena.Network=DEBUG");
+        RunConfigCommand(
             _node.Address, "brokers", "--alter", "--add-config",
             $"listeners=[PLAINTEXT://{_node.Address},EXTRA://{added}],listener.security.protocol.map=[PLAINTEXT:PLAINTEXT,EXTRA:PLAINTEXT]");
-        var levels = Configs(added, "broker-loggers", "--describe");
+        var levels = RunConfigCommand(added, "broker-loggers", "--describe");
         Assert.Contains("Milena.Network=DEBUG", levels);
         Assert.Contains("root=INFO", levels);
 
         // The broker logs at the debug level that it closes a client's connection.
         using (new WireClient("127.0.0.1", port))
         {
-            Configs(_node.Address, "brokers", "--alter", "--delete-config", "listeners,listener.security.protocol.map");
+            RunConfigCommand(_node.Address, "brokers", "--alter", "--delete-config", "listeners,listener.security.protocol.map");
             _node.AwaitOutput("its listener closes");
         }
 
@@ -41,7 +41,7 @@ public sealed class BrokerToolTests : IDisposable
         Assert.Contains("LeaderChange", dump);
         Assert.Contains("\"name\":\"EXTRA\"", dump);
 
-        string Configs(string servers, string type, params string[] arguments) =>
+        string RunConfigCommand(string servers, string type, params string[] arguments) =>
             KafkaTools.Run(libraries, "kafka.admin.ConfigCommand", servers, ["--entity-type", type, "--entity-name", "1", .. arguments]);
     }
 
@@ -52,19 +52,19 @@ public sealed class BrokerToolTests : IDisposable
         var libraries = KafkaTools.Libraries();
         var metrics = $"127.0.0.1:{FreePorts.One()}";
         _node.Start("--metrics-listen", metrics, "--release-version", "4.1", "--feature", "transaction.version=1");
-        var features = Tool("FeatureCommand", "describe");
+        var features = RunTool("FeatureCommand", "describe");
         Assert.Matches(@"metadata\.version.*FinalizedVersionLevel: 4\.1-IV1", features);
         Assert.Matches(@"transaction\.version.*FinalizedVersionLevel: 1", features);
 
-        Tool("ClientMetricsCommand", "--alter", "--name", "shop", "--metrics", "*", "--interval", "100", "--match", "client_id=perf-.*");
-        Assert.Contains("match=client_id=perf-.*", Tool("ClientMetricsCommand", "--describe"));
-        Tool("ProducerPerformance", "--topic", "orders", "--num-records", "50", "--record-size", "10", "--throughput", "10");
+        RunTool("ClientMetricsCommand", "--alter", "--name", "shop", "--metrics", "*", "--interval", "100", "--match", "client_id=perf-.*");
+        Assert.Contains("match=client_id=perf-.*", RunTool("ClientMetricsCommand", "--describe"));
+        RunTool("ProducerPerformance", "--topic", "orders", "--num-records", "50", "--record-size", "10", "--throughput", "10");
         using var http = new HttpClient();
         var page = await http.GetStringAsync(new Uri($"http://{metrics}/metrics"));
         Assert.Matches("kafka_client_producer_topic_record_send_total{client_id=\"perf-producer-client\".*topic=\"orders\"} [1-9]", page);
         Assert.Contains("\nmilena_client_metrics_dropped_total 0\n", page);
-        Tool("ClientMetricsCommand", "--delete", "--name", "shop");
+        RunTool("ClientMetricsCommand", "--delete", "--name", "shop");
 
-        string Tool(string name, params string[] arguments) => KafkaTools.Run(libraries, $"org.apache.kafka.tools.{name}", _node.Address, arguments);
+        string RunTool(string name, params string[] arguments) => KafkaTools.Run(libraries, $"org.apache.kafka.tools.{name}", _node.Address, arguments);
     }
 }

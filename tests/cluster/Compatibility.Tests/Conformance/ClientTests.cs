@@ -107,7 +107,14 @@ public sealed class ClientTests(WrittenByEveryClient written) : IClassFixture<Wr
         Assert.Equal("0", ClientPrograms.Run(client, "seek", written.Node.Address, topic, "timestamp", "1000")[^1]);
     }
 
-    private static string Record(int i) => $"{(i % 5 == 4 ? "-" : $"key-{i % 20}")}\t{(i % 7 == 6 && i % 5 != 4 ? "-" : $"value {i} é")}\t{i}";
+    private static string Record(int i)
+    {
+        var hasNullKey = i % 5 == 4;
+        var hasNullValue = i % 7 == 6 && !hasNullKey;
+        var key = hasNullKey ? "-" : $"key-{i % 20}";
+        var value = hasNullValue ? "-" : $"value {i} é";
+        return $"{key}\t{value}\t{i}";
+    }
 }
 
 /// <summary>The Java client's key hash, written down from its definition: what other clients are held to.</summary>

@@ -123,7 +123,7 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
     }
 
     /// <summary>
-    /// Records that are written to a topic, and their places that the members of a group have seen: each counts once however often it was delivered.
+    /// Writes records to a topic, and tracks which ones a group's members have consumed. Redeliveries count once.
     /// </summary>
     private sealed class Flow(NodeProcess node, string topic)
     {
@@ -187,7 +187,8 @@ public sealed class GroupTests(SharedNode started) : IClassFixture<SharedNode>
                 TopicData = [new() { Name = topic, PartitionData = [.. batches] }],
             })!;
             Assert.All(response.Responses[0].PartitionResponses, partition => Assert.Equal(ErrorCode.None, partition.ErrorCode));
-            await WaitForAsync(Written += records);
+            Written += records;
+            await WaitForAsync(Written);
         }
 
         public void Add(string place)

@@ -70,7 +70,9 @@ public sealed class LossyLinkTests : IDisposable
             // Each assignment is lost when it is first sent, and so is the first response of each API. Others are hit by chance.
             var assignment = AssignmentOf(key, version, body);
             var isNew = seen.Add($"{key} {assignment}");
-            return Count((isNew ? 0 : random.Next(TestProfile.IsNightly ? 12 : 40)) switch
+            var outcomes = TestProfile.IsNightly ? 12 : 40;
+            var outcome = isNew ? 0 : random.Next(outcomes);
+            return Count(outcome switch
             {
                 0 => new Fault(DelayMs: TestProfile.IsNightly && assignment is not null ? random.Next(7_000) : 0, IsDropped: true),
                 1 => new Fault(DelayMs: random.Next(1_500)),
@@ -149,9 +151,12 @@ public sealed class LossyLinkTests : IDisposable
     private void StartMember(LossyProxy proxy, string client, string protocol)
     {
         var number = _members.Count;
-        string[] arguments = protocol == "streams"
-            ? ["run", proxy.Address, Path.Combine(_state.FullName, $"{number}"), $"127.0.0.1:{number + 1}"]
-            : [protocol == "share" ? "share-group" : "group", proxy.Address, Topic, Group];
+        string[] arguments = protocol switch
+        {
+            "streams" => ["run", proxy.Address, Path.Combine(_state.FullName, $"{number}"), $"127.0.0.1:{number + 1}"],
+            "share" => ["share-group", proxy.Address, Topic, Group],
+            _ => ["group", proxy.Address, Topic, Group],
+        };
         var member = ClientPrograms.StartInGroup(client, protocol, arguments);
         member.OutputDataReceived += (_, line) => _printed[(number, line.Data ?? "")] = true;
         member.BeginOutputReadLine();

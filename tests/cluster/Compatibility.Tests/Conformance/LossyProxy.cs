@@ -105,8 +105,10 @@ internal sealed class LossyProxy : IAsyncDisposable
             while (true)
             {
                 var frame = await ReadFrameAsync(from, closing.Token);
-                requests[BinaryPrimitives.ReadInt32BigEndian(frame.AsSpan(8))] =
-                    ((ApiKey)BinaryPrimitives.ReadInt16BigEndian(frame.AsSpan(4)), BinaryPrimitives.ReadInt16BigEndian(frame.AsSpan(6)));
+                var correlationId = BinaryPrimitives.ReadInt32BigEndian(frame.AsSpan(8));
+                var apiKey = (ApiKey)BinaryPrimitives.ReadInt16BigEndian(frame.AsSpan(4));
+                var apiVersion = BinaryPrimitives.ReadInt16BigEndian(frame.AsSpan(6));
+                requests[correlationId] = (apiKey, apiVersion);
                 await to.WriteAsync(frame, closing.Token);
             }
         }

@@ -40,8 +40,9 @@ public sealed partial class QuorumToolTests : IDisposable
             .ToLookup(line => line[^1], line => int.Parse(line[0], System.Globalization.CultureInfo.InvariantCulture));
         Assert.Equal((1, 2, 1), (roles["Leader"].Count(), roles["Follower"].Count(), roles["Observer"].Count()));
 
-        // The leader itself is taken out, so that another one has to finish what follows. Its response may go with its office: the tool asks the next
-        // one then, and hears that there is no such voter. A leader that was just elected says "try again", which the tool leaves to its user.
+        // The leader itself is removed, so another one has to finish what follows. The response may be lost with the
+        // leadership: the tool then asks the next leader, which reports an unknown voter. A newly elected leader
+        // returns a retriable error, which the tool does not retry.
         var leader = roles["Leader"].Single();
         string[] remove = ["remove-controller", "--controller-id", $"{leader}", "--controller-directory-id", DirectoryIn(_nodes[leader - 1])];
         int[] left = [.. Enumerable.Range(1, 3).Where(id => id != leader)];
@@ -165,9 +166,9 @@ public sealed partial class QuorumToolTests : IDisposable
     private int RunForExitCode(string libraries, string tool, params string[] arguments) =>
         KafkaTools.RunForExitCode(libraries, tool, Servers, arguments);
 
-    private static void Await(string what, Func<bool> isSo) => Wait.Until(isSo, () => what);
+    private static void Await(string what, Func<bool> condition) => Wait.Until(condition, () => what);
 
-    /// <summary>The voters as a node knows them: a tool takes seconds to say it, and is asked when it is so.</summary>
+    /// <summary>Queries a node directly. The tool takes seconds, so it runs only once the voters are as expected.</summary>
     private IEnumerable<int> Voters() => Ask<DescribeQuorumResponse>(
         ApiKey.DescribeQuorum, 2, new DescribeQuorumRequest { Topics = [new() { TopicName = "__cluster_metadata", Partitions = [new()] }] })
         .Topics.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.CurrentVoters).Select(voter => voter.ReplicaId).Order();

@@ -21,7 +21,7 @@ public sealed class OrdersOfEveryClient : IDisposable
 
     public string Registry { get; }
 
-    /// <summary>Each topic that the client wrote, and what it was notified when it registered a schema that breaks readers.</summary>
+    /// <summary>Each topic that the client wrote, and the registry's response to an incompatible schema.</summary>
     public IEnumerable<(string Topic, string Response)> WrittenBy(string client) =>
         _written.GetOrAdd(client, name => new Lazy<string[]>(() => ClientPrograms.Run(name, "write-orders", Node.Address, Registry, name))).Value
             .Select(line => line.Split(' ')).Select(words => (words[0], words[1]));
@@ -102,6 +102,18 @@ public sealed class SchemaClientTests(OrdersOfEveryClient orders) : IClassFixtur
     /// Confluent's serializers for .NET know generated Protobuf classes only. kafkajs leaves out which message of a Protobuf file it writes, so that
     /// it alone reads them.
     /// </summary>
-    private static bool IsReadable(string topic, string writer, string reader) =>
-        !topic.EndsWith("-protobuf", StringComparison.Ordinal) || (reader != "schemas-dotnet" && (writer != "schemas-kafkajs" || reader == writer));
+    private static bool IsReadable(string topic, string writer, string reader)
+    {
+        if (!topic.EndsWith("-protobuf", StringComparison.Ordinal))
+        {
+            return true;
+        }
+
+        if (reader == "schemas-dotnet")
+        {
+            return false;
+        }
+
+        return writer != "schemas-kafkajs" || reader == writer;
+    }
 }

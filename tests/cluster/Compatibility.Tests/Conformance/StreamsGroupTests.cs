@@ -46,7 +46,7 @@ public sealed class StreamsGroupTests : IDisposable
     public void Internal_topics_are_created_with_the_rights_of_the_member()
     {
         const sbyte topic = 2, cluster = 4, alter = 7, describe = 8;
-        static CreateAclsRequest.AclCreation Only(sbyte type, string name, sbyte operation) => new()
+        static CreateAclsRequest.AclCreation CreateAllowAcl(sbyte type, string name, sbyte operation) => new()
         {
             ResourceType = type,
             ResourceName = name,
@@ -58,7 +58,7 @@ public sealed class StreamsGroupTests : IDisposable
         };
         using var wire = new WireClient("127.0.0.1", _node.Port);
         wire.CreateTopic("words", 3);
-        wire.Ask(ApiKey.CreateAcls, 3, new CreateAclsRequest { Creations = [Only(topic, "seen", describe), Only(cluster, "kafka-cluster", alter)] });
+        wire.Ask(ApiKey.CreateAcls, 3, new CreateAclsRequest { Creations = [CreateAllowAcl(topic, "seen", describe), CreateAllowAcl(cluster, "kafka-cluster", alter)] });
         wire.Ask(ApiKey.FindCoordinator, 4, new FindCoordinatorRequest { CoordinatorKeys = [Group] });
         List<StreamsGroupHeartbeatRequest.TopicInfo> changelogs =
             [new() { Name = "open" }, new() { Name = "seen" }, new() { Name = "wide", ReplicationFactor = 2 }];
@@ -87,7 +87,7 @@ public sealed class StreamsGroupTests : IDisposable
         Assert.Equal(3, metadata.Topics[0].Partitions.Count);
 
         // A topic that has a rule is closed to those whom no rule allows.
-        var others = Only(topic, "open", describe);
+        var others = CreateAllowAcl(topic, "open", describe);
         others.Principal = "User:other";
         wire.Ask(ApiKey.CreateAcls, 3, new CreateAclsRequest { Creations = [others] });
         Wait.Until(() => Describe().ErrorCode == ErrorCode.TopicAuthorizationFailed, () => "the group is hidden");
@@ -142,7 +142,11 @@ public sealed class StreamsGroupTests : IDisposable
         {
             StreamsGroupHeartbeatResponse? response = null;
             Wait.Until(
-                () => (response = (StreamsGroupHeartbeatResponse)wire.Ask(ApiKey.StreamsGroupHeartbeat, 0, join)!).ErrorCode == wanted,
+                () =>
+                {
+                    response = (StreamsGroupHeartbeatResponse)wire.Ask(ApiKey.StreamsGroupHeartbeat, 0, join)!;
+                    return response.ErrorCode == wanted;
+                },
                 () => $"the heartbeat gets {wanted}, not {response?.ErrorCode}");
             return response!.MemberEpoch;
         }

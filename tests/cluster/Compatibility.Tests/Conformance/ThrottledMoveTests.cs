@@ -23,7 +23,8 @@ public sealed class ThrottledMoveTests : IDisposable
     private const int BytesPerSecond = 1_000_000;
 
     /// <summary>
-    /// What goes at once may be over the limit: a response of <c>replica.fetch.max.bytes</c>, or a piece of a copy; and a look at the files is late.
+    /// The burst allowed above the limit: one response of <c>replica.fetch.max.bytes</c> or one chunk of a copy,
+    /// and a margin because file sizes are sampled late.
     /// </summary>
     private const int AtOnce = 1_200_000;
 

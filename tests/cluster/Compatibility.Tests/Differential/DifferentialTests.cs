@@ -20,7 +20,8 @@ public sealed class DifferentialTests(Peers peers) : IClassFixture<Peers>
             foreach (var scenario in Scenarios.All)
             {
                 var api = ApiCatalog.Find((short)scenario.Key)!;
-                for (var version = api.MinVersion; version <= (scenario.Key == ApiKey.InitProducerId ? HighestStableInitProducerId : api.MaxVersion); version++)
+                var maxVersion = scenario.Key == ApiKey.InitProducerId ? HighestStableInitProducerId : api.MaxVersion;
+                for (var version = api.MinVersion; version <= maxVersion; version++)
                 {
                     cases.Add(scenario.Name, version);
                 }

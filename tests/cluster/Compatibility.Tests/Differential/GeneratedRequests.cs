@@ -52,7 +52,7 @@ public sealed class GeneratedRequests(int seed)
         return (key, version, make(version));
     }
 
-    private T One<T>(params ReadOnlySpan<T> of) => of[_random.Next(of.Length)];
+    private T One<T>(params ReadOnlySpan<T> choices) => choices[_random.Next(choices.Length)];
 
     private string Topic() => _random.Next(12) == 0 ? "no-such-topic" : One<string>(_topics);
 
@@ -72,6 +72,7 @@ public sealed class GeneratedRequests(int seed)
         var partition = Partition();
         var acks = One<short>(-1, -1, 1);
         var records = Records();
+        var nameInRequest = version >= 13 ? "" : topic;
         return session => new ProduceRequest
         {
             Acks = acks,
@@ -80,7 +81,7 @@ public sealed class GeneratedRequests(int seed)
             [
                 new()
                 {
-                    Name = version >= 13 ? "" : topic,
+                    Name = nameInRequest,
                     TopicId = version >= 13 ? IdOf(session, topic) : Guid.Empty,
                     // Brokers stamp what they are sent, so each side gets bytes of its own.
                     PartitionData = [new() { Index = partition, Records = new Records(records.ToArray()) }],
@@ -99,12 +100,22 @@ public sealed class GeneratedRequests(int seed)
         // zstd is left out: whether it is understood depends on the version, which a scenario looks at.
         var codec = One(CompressionCodec.None, CompressionCodec.None, CompressionCodec.Gzip, CompressionCodec.Lz4, CompressionCodec.Snappy);
         var idempotent = _random.Next(3) == 0;
+        long producerId = RecordBatchHeader.None;
+        var producerEpoch = (short)RecordBatchHeader.None;
+        int baseSequence = RecordBatchHeader.None;
+        if (idempotent)
+        {
+            producerId = One(70L, 71);
+            producerEpoch = One<short>(0, 0, 1);
+            baseSequence = One(0, 0, 1, 2, 3, 5);
+        }
+
         using var builder = new RecordBatchBuilder
         {
             Codec = codec,
-            ProducerId = idempotent ? One(70L, 71) : RecordBatchHeader.None,
-            ProducerEpoch = idempotent ? One<short>(0, 0, 1) : (short)RecordBatchHeader.None,
-            BaseSequence = idempotent ? One(0, 0, 1, 2, 3, 5) : RecordBatchHeader.None,
+            ProducerId = producerId,
+            ProducerEpoch = producerEpoch,
+            BaseSequence = baseSequence,
         };
         var keyed = _random.Next(4) != 0;
         for (var count = One(1, 2, 3, 10); count > 0; count--)
@@ -125,6 +136,8 @@ public sealed class GeneratedRequests(int seed)
         var bytes = One(1 << 20, 1 << 20, 100, 0);
         var partitionBytes = One(1 << 20, 1 << 20, 100, 0);
         var isolation = One<sbyte>(0, 1);
+        var nameInRequest = version >= 13 ? "" : topic;
+        var currentLeaderEpoch = version >= 9 ? epoch : -1;
         return session => new FetchRequest
         {
             MaxWaitMs = 5,
@@ -137,7 +150,7 @@ public sealed class GeneratedRequests(int seed)
             [
                 new()
                 {
-                    Topic = version >= 13 ? "" : topic,
+                    Topic = nameInRequest,
                     TopicId = version >= 13 ? IdOf(session, topic) : Guid.Empty,
                     Partitions =
                     [
@@ -146,7 +159,7 @@ public sealed class GeneratedRequests(int seed)
                             Partition = partition,
                             FetchOffset = offset,
                             PartitionMaxBytes = partitionBytes,
-                            CurrentLeaderEpoch = version >= 9 ? epoch : -1
+                            CurrentLeaderEpoch = currentLeaderEpoch
                         }
                     ],
                 },
@@ -156,10 +169,11 @@ public sealed class GeneratedRequests(int seed)
 
     private Func<Session, IRequestMessage> ListOffsets(short version)
     {
+        var isolationLevel = version >= 2 ? One<sbyte>(0, 1) : (sbyte)0;
         var request = new ListOffsetsRequest
         {
             ReplicaId = -1,
-            IsolationLevel = version >= 2 ? One<sbyte>(0, 1) : (sbyte)0,
+            IsolationLevel = isolationLevel,
             Topics =
             [
                 new()
@@ -213,6 +227,7 @@ public sealed class GeneratedRequests(int seed)
         var generation = One(-1, -1, -1, 5);
         var member = One("", "", "", "stranger");
         var metadata = One("", "note", null, new string('m', 5000));
+        var nameInRequest = version >= 10 ? "" : topic;
         return session => new OffsetCommitRequest
         {
             GroupId = group,
@@ -222,7 +237,7 @@ public sealed class GeneratedRequests(int seed)
             [
                 new()
                 {
-                    Name = version >= 10 ? "" : topic,
+                    Name = nameInRequest,
                     TopicId = version >= 10 ? IdOf(session, topic) : Guid.Empty,
                     Partitions = [new() { PartitionIndex = partition, CommittedOffset = offset, CommittedMetadata = metadata }],
                 },
@@ -236,29 +251,27 @@ public sealed class GeneratedRequests(int seed)
         var topic = Topic();
         var partition = Partition();
         var all = version >= 2 && _random.Next(3) == 0;
-        return session => version >= 8
-            ? new OffsetFetchRequest
+        return session =>
+        {
+            if (version < 8)
             {
-                Groups =
-                [
-                    new()
-                    {
-                        GroupId = group,
-                        Topics = all
-                            ? null
-                            :
-                            [
-                                new()
-                                {
-                                    Name = version >= 10 ? "" : topic,
-                                    TopicId = version >= 10 ? IdOf(session, topic) : Guid.Empty,
-                                    PartitionIndexes = [partition]
-                                }
-                            ],
-                    },
-                ],
+                return new OffsetFetchRequest
+                {
+                    GroupId = group,
+                    Topics = all ? null : [new() { Name = topic, PartitionIndexes = [partition] }],
+                };
             }
-            : new OffsetFetchRequest { GroupId = group, Topics = all ? null : [new() { Name = topic, PartitionIndexes = [partition] }] };
+
+            var request = new OffsetFetchRequest { Groups = [new() { GroupId = group, Topics = null }] };
+            if (!all)
+            {
+                var name = version >= 10 ? "" : topic;
+                var topicId = version >= 10 ? IdOf(session, topic) : Guid.Empty;
+                request.Groups[0].Topics = [new() { Name = name, TopicId = topicId, PartitionIndexes = [partition] }];
+            }
+
+            return request;
+        };
     }
 
     private Func<Session, IRequestMessage> OffsetDelete(short version)

@@ -17,7 +17,7 @@ public class Peers : IDisposable
     ];
 
     /// <summary>
-    /// What a broker responds while something that was done before is still on its way to it, at its own time. Clients ask again then.
+    /// Errors that a broker returns while an earlier change has not yet reached it. Clients retry on them.
     /// </summary>
     private static readonly ErrorCode[] NotYet =
     [
@@ -84,8 +84,16 @@ public class Peers : IDisposable
 
             bool AreBothReady()
             {
-                expected = IsEarly(expected, actual) ? Rendering.Of(kafka.Ask(key, version, toKafka)) : expected;
-                actual = IsEarly(actual, expected) ? Rendering.Of(milena.Ask(key, version, toMilena)) : actual;
+                if (IsEarly(expected, actual))
+                {
+                    expected = Rendering.Of(kafka.Ask(key, version, toKafka));
+                }
+
+                if (IsEarly(actual, expected))
+                {
+                    actual = Rendering.Of(milena.Ask(key, version, toMilena));
+                }
+
                 return !IsEarly(expected, actual) && !IsEarly(actual, expected);
             }
         }
@@ -173,7 +181,7 @@ public sealed class Session(string host, int port) : IDisposable
         return id;
     }
 
-    /// <summary>Asks again and again, since the protocol has no other way, until it is so.</summary>
+    /// <summary>Polls until the condition holds, because the protocol has no notifications.</summary>
     public static void Await(string what, Func<bool> isSo) => Wait.Until(isSo, expected: what);
 
     /// <summary>A leader that the metadata names may still be about to take over.</summary>

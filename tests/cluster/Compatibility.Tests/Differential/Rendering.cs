@@ -50,8 +50,13 @@ public static class Rendering
                 var value = property.GetValue(message);
                 var isFree = FreeWhenKnown.Contains($"{message.GetType().DeclaringType?.Name}.{property.Name}") && value is not -1L
                     && !Guid.Empty.Equals(value);
-                value = property.Name == "ErrorMessage" ? ErrorMessageOf(message, (string?)value) : value;
-                Value(isFree ? "*" : value, path.Length == 0 ? property.Name : $"{path}.{property.Name}", property.Name, lines);
+                if (property.Name == "ErrorMessage")
+                {
+                    value = ErrorMessageOf(message, (string?)value);
+                }
+
+                var fieldPath = path.Length == 0 ? property.Name : $"{path}.{property.Name}";
+                Value(isFree ? "*" : value, fieldPath, property.Name, lines);
             }
         }
     }
@@ -60,8 +65,16 @@ public static class Rendering
     /// Without an error, a message is null or empty; Kafka's "NONE" counts as null. With an error, it is free whether there is a text, but an
     /// empty one is still distinguished.
     /// </summary>
-    private static string? ErrorMessageOf(object message, string? text) =>
-        message.GetType().GetProperty("ErrorCode")?.GetValue(message) is ErrorCode.None ? (text == "NONE" ? null : text) : text ?? "*";
+    private static string? ErrorMessageOf(object message, string? text)
+    {
+        var errorCode = message.GetType().GetProperty("ErrorCode")?.GetValue(message);
+        if (errorCode is ErrorCode.None)
+        {
+            return text == "NONE" ? null : text;
+        }
+
+        return text ?? "*";
+    }
 
     private static void Value(object? value, string path, string name, List<string> lines)
     {
@@ -101,13 +114,21 @@ public static class Rendering
     }
 
     /// <summary>Lists are sets to clients: they are compared in the order of what identifies their items.</summary>
-    private static IEnumerable<object?> InOrder(IEnumerable list) => list.Cast<object?>().OrderBy(
-        item => item is null or string || item.GetType().IsPrimitive
-            ? string.Create(CultureInfo.InvariantCulture, $"{item,20}")
-            : string.Join('|', new[] { "Name", "GroupId", "ResourceName", "ApiKey", "PartitionIndex", "Index", "Partition", "NodeId" }
-                .Select(key => item.GetType().GetProperty(key)?.GetValue(item))
-                .Select(key => string.Create(CultureInfo.InvariantCulture, $"{key,20}"))),
-        StringComparer.Ordinal).ThenBy(WhatItSays, StringComparer.Ordinal);
+    private static IEnumerable<object?> InOrder(IEnumerable list) => list.Cast<object?>()
+        .OrderBy(RenderIdentity, StringComparer.Ordinal)
+        .ThenBy(WhatItSays, StringComparer.Ordinal);
+
+    private static string RenderIdentity(object? item)
+    {
+        if (item is null or string || item.GetType().IsPrimitive)
+        {
+            return string.Create(CultureInfo.InvariantCulture, $"{item,20}");
+        }
+
+        string[] keys = ["Name", "GroupId", "ResourceName", "ApiKey", "PartitionIndex", "Index", "Partition", "NodeId"];
+        var values = keys.Select(key => item.GetType().GetProperty(key)?.GetValue(item));
+        return string.Join('|', values.Select(value => string.Create(CultureInfo.InvariantCulture, $"{value,20}")));
+    }
 
     /// <summary>Where free fields alone tell items apart, such as topics by their ids.</summary>
     private static string WhatItSays(object? item)

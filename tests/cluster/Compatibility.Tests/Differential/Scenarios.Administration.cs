@@ -48,6 +48,8 @@ public static partial class Scenarios
             var id = session.Topic(topic);
             using var builder = new RecordBatchBuilder();
             builder.Add(Now, null, "value"u8.ToArray());
+            var nameInRequest = version < topicIdVersion ? topic : "";
+            var idInRequest = version < topicIdVersion ? Guid.Empty : id;
             return new ProduceRequest
             {
                 Acks = -1,
@@ -56,8 +58,8 @@ public static partial class Scenarios
                 [
                     new()
                     {
-                        Name = version < topicIdVersion ? topic : "",
-                        TopicId = version < topicIdVersion ? Guid.Empty : id,
+                        Name = nameInRequest,
+                        TopicId = idInRequest,
                         PartitionData = [new() { Records = new Records(builder.Build()) }],
                     },
                 ],

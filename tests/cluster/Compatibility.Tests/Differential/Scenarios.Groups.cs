@@ -8,9 +8,12 @@ public static partial class Scenarios
 {
     private static IEnumerable<Func<Session, IRequestMessage>> FindCoordinator(short version)
     {
-        FindCoordinatorRequest Of(sbyte type, params string[] keys) => version >= 4
-            ? new() { KeyType = type, CoordinatorKeys = [.. keys] }
-            : new() { KeyType = version >= 1 ? type : (sbyte)0, Key = keys[0] };
+        FindCoordinatorRequest Of(sbyte type, params string[] keys) => version switch
+        {
+            >= 4 => new() { KeyType = type, CoordinatorKeys = [.. keys] },
+            >= 1 => new() { KeyType = type, Key = keys[0] },
+            _ => new() { KeyType = 0, Key = keys[0] },
+        };
         yield return session =>
         {
             Coordinated(session);
@@ -26,12 +29,13 @@ public static partial class Scenarios
 
     private static IEnumerable<Func<Session, IRequestMessage>> JoinGroup(short version)
     {
+        var rebalanceTimeoutMs = version >= 1 ? 60_000 : -1;
         JoinGroupRequest Of(string group, string member = "", int session = 60_000, string type = "consumer", bool protocols = true) => new()
         {
             GroupId = group,
             MemberId = member,
             SessionTimeoutMs = session,
-            RebalanceTimeoutMs = version >= 1 ? 60_000 : -1,
+            RebalanceTimeoutMs = rebalanceTimeoutMs,
             ProtocolType = type,
             Protocols = protocols ? [new() { Name = "range", Metadata = new byte[] { 0, 1, 0, 0, 0, 0, 0, 0, 0, 0 } }] : [],
         };
@@ -93,26 +97,44 @@ public static partial class Scenarios
         yield return session => Of(Joined(session, $"leave-{version}"), "nobody");
     }
 
+    /// <summary>Offset requests identify a topic by its id from version 10 on, and by its name before.</summary>
+    /// <param name="unknownTopic">If set, the request is for this missing topic instead.</param>
+    private static (string Name, Guid Id) IdentifyTopic(Session session, short version, string topic, string? unknownTopic)
+    {
+        if (version < 10)
+        {
+            return (unknownTopic ?? topic, Guid.Empty);
+        }
+
+        var id = unknownTopic is null ? session.Topic(topic) : Guid.NewGuid();
+        return ("", id);
+    }
+
     private static IEnumerable<Func<Session, IRequestMessage>> OffsetCommit(short version)
     {
         var topic = $"commit-{version}";
         OffsetCommitRequest Of(
             Session session, string group, long offset, string? name = null, int partition = 0, int generation = -1, string member = "",
-            string? metadata = "m") => new()
+            string? metadata = "m")
+        {
+            var (topicName, topicId) = IdentifyTopic(session, version, topic, name);
+            return new()
             {
                 GroupId = group,
                 GenerationIdOrMemberEpoch = generation,
                 MemberId = member,
                 Topics =
-            [
-                new()
-                {
-                    Name = version >= 10 ? "" : name ?? topic,
-                    TopicId = version >= 10 ? (name is null ? session.Topic(topic) : Guid.NewGuid()) : Guid.Empty,
-                    Partitions = [new() { PartitionIndex = partition, CommittedOffset = offset, CommittedMetadata = metadata }],
-                },
-            ],
+                [
+                    new()
+                    {
+                        Name = topicName,
+                        TopicId = topicId,
+                        Partitions = [new() { PartitionIndex = partition, CommittedOffset = offset, CommittedMetadata = metadata }],
+                    },
+                ],
             };
+        }
+
         yield return session =>
         {
             Coordinated(session);
@@ -137,27 +159,14 @@ public static partial class Scenarios
         {
             if (version >= 8)
             {
-                return new()
+                var request = new OffsetFetchRequest { Groups = [new() { GroupId = of, Topics = null }] };
+                if (!all)
                 {
-                    Groups =
-                    [
-                        new()
-                        {
-                            GroupId = of,
-                            Topics = all
-                                ? null
-                                :
-                                [
-                                    new()
-                                    {
-                                        Name = version >= 10 ? "" : name ?? topic,
-                                        TopicId = version >= 10 ? (name is null ? session.Topic(topic) : Guid.NewGuid()) : Guid.Empty,
-                                        PartitionIndexes = [0, 1, 7]
-                                    }
-                                ],
-                        },
-                    ],
-                };
+                    var (topicName, topicId) = IdentifyTopic(session, version, topic, name);
+                    request.Groups[0].Topics = [new() { Name = topicName, TopicId = topicId, PartitionIndexes = [0, 1, 7] }];
+                }
+
+                return request;
             }
 
             return new() { GroupId = of, Topics = all ? null : [new() { Name = name ?? topic, PartitionIndexes = [0, 1, 7] }] };

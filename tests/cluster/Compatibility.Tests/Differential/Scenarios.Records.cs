@@ -9,20 +9,27 @@ public static partial class Scenarios
     private static IEnumerable<Func<Session, IRequestMessage>> Produce(short version)
     {
         var topic = $"produce-{version}";
-        ProduceRequest To(string name, Guid id, int partition, byte[]? batch, short acks = -1) => new()
+        ProduceRequest To(string name, Guid id, int partition, byte[]? batch, short acks = -1)
         {
-            Acks = acks,
-            TimeoutMs = 60_000,
-            TopicData =
-            [
-                new()
-                {
-                    Name = version >= 13 ? "" : name,
-                    TopicId = version >= 13 ? id : Guid.Empty,
-                    PartitionData = [new() { Index = partition, Records = batch is null ? default : new Records(batch) }]
-                }
-            ],
-        };
+            var topicName = version >= 13 ? "" : name;
+            var topicId = version >= 13 ? id : Guid.Empty;
+            var records = batch is null ? default : new Records(batch);
+            return new()
+            {
+                Acks = acks,
+                TimeoutMs = 60_000,
+                TopicData =
+                [
+                    new()
+                    {
+                        Name = topicName,
+                        TopicId = topicId,
+                        PartitionData = [new() { Index = partition, Records = records }]
+                    }
+                ],
+            };
+        }
+
         Func<Session, IRequestMessage> Batch(Func<byte[]> make) => session => To(topic, session.Topic(topic), 0, make());
         yield return Batch(() => Wrong.Batch());
         foreach (var codec in Enum.GetValues<CompressionCodec>())
@@ -53,7 +60,24 @@ public static partial class Scenarios
         var topic = $"fetch-{version}";
         FetchRequest From(
             Session session, long offset, int partition = 0, string? name = null, int maxBytes = 1 << 20, int partitionMaxBytes = 1 << 20,
-            int epoch = -1, sbyte isolation = 0, Guid? id = null) => new()
+            int epoch = -1, sbyte isolation = 0, Guid? id = null)
+        {
+            var topicName = name ?? topic;
+            var topicId = Guid.Empty;
+            if (version >= 13)
+            {
+                topicName = "";
+                topicId = id ?? session.Topic(topic);
+            }
+
+            var fetchPartition = new FetchRequest.FetchPartition
+            {
+                Partition = partition,
+                FetchOffset = offset,
+                PartitionMaxBytes = partitionMaxBytes,
+                CurrentLeaderEpoch = version >= 9 ? epoch : -1
+            };
+            return new()
             {
                 MaxWaitMs = 10,
                 MinBytes = 1,
@@ -61,25 +85,10 @@ public static partial class Scenarios
                 IsolationLevel = isolation,
                 SessionId = 0,
                 SessionEpoch = -1,
-                Topics =
-            [
-                new()
-                {
-                    Topic = version >= 13 ? "" : name ?? topic,
-                    TopicId = version >= 13 ? id ?? session.Topic(topic) : Guid.Empty,
-                    Partitions =
-                    [
-                        new()
-                        {
-                            Partition = partition,
-                            FetchOffset = offset,
-                            PartitionMaxBytes = partitionMaxBytes,
-                            CurrentLeaderEpoch = version >= 9 ? epoch : -1
-                        }
-                    ],
-                },
-            ],
+                Topics = [new() { Topic = topicName, TopicId = topicId, Partitions = [fetchPartition] }],
             };
+        }
+
         yield return session =>
         {
             Fill(session, topic);
@@ -100,19 +109,22 @@ public static partial class Scenarios
     private static IEnumerable<Func<Session, IRequestMessage>> ListOffsets(short version)
     {
         var topic = $"places-{version}";
-        ListOffsetsRequest At(long timestamp, int partition = 0, string? name = null, sbyte isolation = 0, int epoch = -1) => new()
+        ListOffsetsRequest At(long timestamp, int partition = 0, string? name = null, sbyte isolation = 0, int epoch = -1)
         {
-            ReplicaId = -1,
-            IsolationLevel = version >= 2 ? isolation : (sbyte)0,
-            Topics =
-            [
-                new()
-                {
-                    Name = name ?? topic,
-                    Partitions = [new() { PartitionIndex = partition, Timestamp = timestamp, CurrentLeaderEpoch = version >= 4 ? epoch : -1 }]
-                }
-            ],
-        };
+            var requestedPartition = new ListOffsetsRequest.ListOffsetsPartition
+            {
+                PartitionIndex = partition,
+                Timestamp = timestamp,
+                CurrentLeaderEpoch = version >= 4 ? epoch : -1,
+            };
+            return new()
+            {
+                ReplicaId = -1,
+                IsolationLevel = version >= 2 ? isolation : (sbyte)0,
+                Topics = [new() { Name = name ?? topic, Partitions = [requestedPartition] }],
+            };
+        }
+
         yield return session =>
         {
             Fill(session, topic);

@@ -133,14 +133,18 @@ public static partial class Scenarios
         {
             var found = session.Prepare<FindCoordinatorResponse>(
                 ApiKey.FindCoordinator, 6, new FindCoordinatorRequest { KeyType = 2, CoordinatorKeys = [key] });
-            return found.Coordinators[0].ErrorCode == ErrorCode.None && session.Prepare<ReadShareGroupStateSummaryResponse>(
-                ApiKey.ReadShareGroupStateSummary, 0,
-                new ReadShareGroupStateSummaryRequest
-                {
-                    GroupId = group,
-                    Topics = [new() { TopicId = topic, Partitions = [new() { Partition = 0 }] }]
-                })
-                .Results[0].Partitions[0].ErrorCode == ErrorCode.None;
+            if (found.Coordinators[0].ErrorCode != ErrorCode.None)
+            {
+                return false;
+            }
+
+            var request = new ReadShareGroupStateSummaryRequest
+            {
+                GroupId = group,
+                Topics = [new() { TopicId = topic, Partitions = [new() { Partition = 0 }] }]
+            };
+            var summary = session.Prepare<ReadShareGroupStateSummaryResponse>(ApiKey.ReadShareGroupStateSummary, 0, request);
+            return summary.Results[0].Partitions[0].ErrorCode == ErrorCode.None;
         });
     }
 }

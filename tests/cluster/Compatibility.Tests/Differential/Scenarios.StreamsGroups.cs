@@ -9,10 +9,10 @@ public static partial class Scenarios
     private static IEnumerable<Func<Session, IRequestMessage>> StreamsGroupHeartbeat(short version)
     {
         const string group = "streams";
-        static Subtopology Part() => new() { SubtopologyId = "0", SourceTopics = [group] };
-        static StreamsGroupHeartbeatRequest Changed(Action<StreamsGroupHeartbeatRequest> change)
+        static Subtopology CreateSubtopology() => new() { SubtopologyId = "0", SourceTopics = [group] };
+        static StreamsGroupHeartbeatRequest CreateModifiedJoin(Action<StreamsGroupHeartbeatRequest> change)
         {
-            var request = JoiningWith(group, "three", Part());
+            var request = JoiningWith(group, "three", CreateSubtopology());
             change(request);
             return request;
         }
@@ -22,9 +22,9 @@ public static partial class Scenarios
             Coordinated(session);
             session.Topic(group);
             KnownToCoordinator(session, group, group);
-            return JoiningWith(group, "one", Part());
+            return JoiningWith(group, "one", CreateSubtopology());
         };
-        yield return _ => JoiningWith(group, "two", Part());
+        yield return _ => JoiningWith(group, "two", CreateSubtopology());
         yield return _ => ThreadBeat(group, "one", 2);
         yield return _ => ThreadBeat(group, "one", -1);
         yield return _ => ThreadBeat(group, "two", 3);
@@ -34,17 +34,17 @@ public static partial class Scenarios
         yield return _ => ThreadBeat(group, "two", -2);
         yield return _ => ThreadBeat(group, "two", -7);
         yield return _ => ThreadBeat("no-such-group", "one", 1);
-        yield return _ => Changed(request => request.Topology = null);
-        yield return _ => Changed(request => request.ActiveTasks = null);
-        yield return _ => Changed(request => request.RebalanceTimeoutMs = -1);
-        yield return _ => Changed(request => request.InstanceId = "static");
-        yield return _ => Changed(request => request.Topology!.Subtopologies[0].SourceTopicRegex = ["a.*"]);
-        yield return _ => Changed(request => request.Topology!.Subtopologies[0].SourceTopics = ["a/b"]);
-        yield return _ => Changed(request => request.Topology!.Subtopologies[0].SourceTopics = ["__consumer_offsets"]);
-        yield return _ => Changed(request => request.Topology!.Subtopologies[0].SourceTopics = ["another"]);
-        yield return _ => Changed(request => request.ShutdownApplication = true);
+        yield return _ => CreateModifiedJoin(request => request.Topology = null);
+        yield return _ => CreateModifiedJoin(request => request.ActiveTasks = null);
+        yield return _ => CreateModifiedJoin(request => request.RebalanceTimeoutMs = -1);
+        yield return _ => CreateModifiedJoin(request => request.InstanceId = "static");
+        yield return _ => CreateModifiedJoin(request => request.Topology!.Subtopologies[0].SourceTopicRegex = ["a.*"]);
+        yield return _ => CreateModifiedJoin(request => request.Topology!.Subtopologies[0].SourceTopics = ["a/b"]);
+        yield return _ => CreateModifiedJoin(request => request.Topology!.Subtopologies[0].SourceTopics = ["__consumer_offsets"]);
+        yield return _ => CreateModifiedJoin(request => request.Topology!.Subtopologies[0].SourceTopics = ["another"]);
+        yield return _ => CreateModifiedJoin(request => request.ShutdownApplication = true);
         yield return _ => JoiningWith("streams-without-source", "one", new() { SubtopologyId = "0", SourceTopics = ["no-such-topic"] });
-        yield return session => JoiningWith(Joined(session, "streams-classic"), "one", Part());
+        yield return session => JoiningWith(Joined(session, "streams-classic"), "one", CreateSubtopology());
     }
 
     private static IEnumerable<Func<Session, IRequestMessage>> StreamsGroupDescribe(short version)
@@ -70,13 +70,13 @@ public static partial class Scenarios
         };
     }
 
-    private static StreamsGroupHeartbeatRequest JoiningWith(string group, string member, Subtopology part) => new()
+    private static StreamsGroupHeartbeatRequest JoiningWith(string group, string member, Subtopology subtopology) => new()
     {
         GroupId = group,
         MemberId = member,
         ProcessId = member,
         RebalanceTimeoutMs = 60_000,
-        Topology = new() { Subtopologies = [part] },
+        Topology = new() { Subtopologies = [subtopology] },
         ActiveTasks = [],
         StandbyTasks = [],
         WarmupTasks = [],

@@ -25,8 +25,12 @@ public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, b
     {
         using var client = new WireClient("127.0.0.1", port);
         var version = (short)(inSession ? _random.Next(7, 18) : _random.Next(4, 18));
-        // zstd needs version 10.
-        version = topic.Workload.Shape is Shape.Wide or Shape.Limits ? version : Math.Max(version, (short)10);
+        if (topic.Workload.Shape is not (Shape.Wide or Shape.Limits))
+        {
+            // zstd needs version 10.
+            version = Math.Max(version, (short)10);
+        }
+
         var all = Enumerable.Range(0, _offsets.Length).ToArray();
         var named = all;
         var sessionId = 0;
@@ -59,14 +63,16 @@ public sealed class WireConsumer(WrittenTopic topic, int seed, bool committed, b
             FetchOffset = _offsets[partition],
             PartitionMaxBytes = _partitionLimits[partition],
         });
+        var maxBytes = _random.Next(4) == 0 ? int.MaxValue : NextLimit() + (_random.Next(2) * NextLimit());
+        var isolationLevel = (sbyte)(committed ? 1 : 0);
         return new FetchRequest
         {
             SessionId = sessionId,
             SessionEpoch = epoch,
             MaxWaitMs = 500,
             MinBytes = 1,
-            MaxBytes = Math.Max(1, _random.Next(4) == 0 ? int.MaxValue : NextLimit() + (_random.Next(2) * NextLimit())),
-            IsolationLevel = (sbyte)(committed ? 1 : 0),
+            MaxBytes = Math.Max(1, maxBytes),
+            IsolationLevel = isolationLevel,
             Topics = partitions.Length == 0 ? [] : [new() { Topic = topic.Name, TopicId = topic.Id, Partitions = [.. wanted] }],
         };
     }

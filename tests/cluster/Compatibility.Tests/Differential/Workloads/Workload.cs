@@ -45,7 +45,8 @@ public sealed class Workload
         Seed = seed;
         _random = new Random((seed * 100) + (int)shape);
         _letters = _random.GetString("abcdefghijklmnopqrstuvwxyz", 2 * SegmentBytes);
-        Partitions = shape != Shape.Wide ? 2 : seed % 2 == 0 ? 64 : 20;
+        var widePartitions = seed % 2 == 0 ? 64 : 20;
+        Partitions = shape == Shape.Wide ? widePartitions : 2;
         switch (shape)
         {
             case Shape.Wide:
@@ -139,7 +140,13 @@ public sealed class Workload
                 ? Sized(i % Partitions, _random.Next(200_000, 400_000), records: _random.Next(1, 6))
                 : Sized(_random.Next(Partitions), _random.Next(1000, 40_000), records: _random.Next(1, 12));
             _steps.Add(append with { Producer = producer, Codec = isLarge ? CompressionCodec.None : (CompressionCodec)_random.Next(5) });
-            if (producer != NoProducer && !open.Add(producer) && _random.Next(2) == 0)
+            if (producer == NoProducer)
+            {
+                continue;
+            }
+
+            var beginsTransaction = open.Add(producer);
+            if (!beginsTransaction && _random.Next(2) == 0)
             {
                 open.Remove(producer);
                 _steps.Add(new EndTransaction(producer, commit));
@@ -167,5 +174,13 @@ public sealed class Workload
         return append;
     }
 
-    private string NextKey() => $"key-{(Shape == Shape.Compacted ? _random.Next(25) : _records++)}";
+    private string NextKey()
+    {
+        if (Shape == Shape.Compacted)
+        {
+            return $"key-{_random.Next(25)}";
+        }
+
+        return $"key-{_records++}";
+    }
 }

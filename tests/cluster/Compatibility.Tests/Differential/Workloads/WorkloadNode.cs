@@ -20,9 +20,16 @@ public sealed class WorkloadNode : IDisposable
     public string Postgres { get; } = FreeAddress();
 
     /// <summary>One topic of each shape.</summary>
-    public WrittenTopic[] Topics(int seed) => _topics.TryGetValue(seed, out var topics)
-        ? topics
-        : _topics[seed] = [.. Enum.GetValues<Shape>().Select(shape => Write(new Workload(shape, seed)))];
+    public WrittenTopic[] Topics(int seed)
+    {
+        if (!_topics.TryGetValue(seed, out var topics))
+        {
+            topics = [.. Enum.GetValues<Shape>().Select(shape => Write(new Workload(shape, seed)))];
+            _topics[seed] = topics;
+        }
+
+        return topics;
+    }
 
     public string NewFolder() => _folder.CreateSubdirectory(Path.GetRandomFileName()).FullName;
 

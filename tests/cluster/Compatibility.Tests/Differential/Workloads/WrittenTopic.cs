@@ -116,7 +116,8 @@ public sealed class WrittenTopic
     {
         if (!_producers.TryGetValue(append.Producer, out var producer))
         {
-            producer = _producers[append.Producer] = Initialize($"{Name}-{append.Producer}");
+            producer = Initialize($"{Name}-{append.Producer}");
+            _producers[append.Producer] = producer;
         }
 
         var request = new AddPartitionsToTxnRequest
@@ -161,7 +162,11 @@ public sealed class WrittenTopic
         }
 
         AwaitAll("the markers are written", partition => OffsetAt(partition, Latest) == EndOffsets[partition]);
-        _aborted.UnionWith(end.Commit ? [] : producer.Open);
+        if (!end.Commit)
+        {
+            _aborted.UnionWith(producer.Open);
+        }
+
         producer.Open.Clear();
     }
 
