@@ -96,7 +96,9 @@ public sealed class CheckerTests
     [Fact]
     public void A_value_behind_a_later_one_of_its_writer_is_out_of_order()
     {
-        (_log[1], _log[2]) = (_log[1] with { Value = _log[2].Value }, _log[2] with { Value = _log[1].Value });
+        var earlierValue = _log[1].Value;
+        _log[1] = _log[1] with { Value = _log[2].Value };
+        _log[2] = _log[2] with { Value = earlierValue };
         Assert.Equal(3, Check().Count);
         Assert.All(Check(), violation => Assert.Equal(ViolationKind.Reordered, violation.Kind));
         Assert.Empty(Check(ordered: false));

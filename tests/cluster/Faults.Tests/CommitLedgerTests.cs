@@ -2,7 +2,7 @@ using Milena.Faults.Checking;
 
 namespace Milena.Faults.Tests;
 
-/// <summary>What a group's members may be notified of their commits, and what not. Times are seconds.</summary>
+/// <summary>Which committed offsets a group's members may observe, and which not. Times are seconds.</summary>
 public sealed class CommitLedgerTests
 {
     private readonly CommitLedger _ledger = new("the group");

@@ -211,7 +211,13 @@ public sealed class FullDiskTests
                 }
 
                 long? endOffset = null;
-                Wait.Until(() => (endOffset = ProduceElsewhere(cluster, partition, leader)) is not null, () => "another node takes records");
+                Wait.Until(
+                    () =>
+                    {
+                        endOffset = ProduceElsewhere(cluster, partition, leader);
+                        return endOffset is not null;
+                    },
+                    () => "another node takes records");
                 Assert.InRange(endOffset!.Value, acknowledged + 1, MaxBatches);
             }
 
@@ -244,15 +250,15 @@ public sealed class FullDiskTests
     }
 
     /// <returns>The end offset at the new leader; null while no other node takes the record.</returns>
-    private static long? ProduceElsewhere(RealCluster cluster, int partition, int butAt)
+    private static long? ProduceElsewhere(RealCluster cluster, int partition, int formerLeader)
     {
-        var led = cluster.Describe(Topic)[partition].LeaderId;
-        if (led <= 0 || led == butAt)
+        var leader = cluster.Describe(Topic)[partition].LeaderId;
+        if (leader <= 0 || leader == formerLeader)
         {
             return null;
         }
 
-        using var client = new WireClient("127.0.0.1", cluster.Node(led).Port);
+        using var client = new WireClient("127.0.0.1", cluster.Node(leader).Port);
         return Produce(client, partition) == ErrorCode.None ? EndOffset(client, partition) : null;
     }
 

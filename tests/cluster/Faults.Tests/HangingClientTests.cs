@@ -3,7 +3,7 @@ using Milena.Support;
 
 namespace Milena.Faults.Tests;
 
-/// <summary>A client that hangs by itself is not the cluster's fault, and one that the cluster does not respond is.</summary>
+/// <summary>A client that hangs in its own library is not the cluster's fault. One that gets no response is.</summary>
 public sealed class HangingClientTests
 {
     private static readonly TimeSpan Soon = TimeSpan.FromMilliseconds(200);

@@ -23,7 +23,7 @@ public sealed class PlacedListTests
     [Fact]
     public void What_was_seen_in_one_go_comes_back_record_by_record()
     {
-        // Runs that end now by an offset, now by a writer, a number, a time, or an offset that is not known.
+        // Runs end at a gap in offsets or numbers, a change of writer or time, or an unknown offset.
         Placed[] placed = [.. Enumerable.Range(0, 10_000).Select(number => new Placed(
             number % 101 == 0 ? Placed.Unknown : number + (number / 83), new Value(number / 37 % 3, number + (number / 59)),
             TimeSpan.FromMilliseconds(number / 23)))];

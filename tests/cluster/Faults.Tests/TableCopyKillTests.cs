@@ -40,7 +40,7 @@ public sealed class TableCopyKillTests(DatabaseServers servers) : IDisposable
         ];
         using var node = new NodeProcess().Start(options);
         using var http = new HttpClient { BaseAddress = new Uri($"http://{rest}"), Timeout = Wait.Timeout };
-        await CreateAsync("in", new()
+        await CreateConnectorAsync("in", new()
         {
             ["connector.class"] = "io.confluent.connect.jdbc.JdbcSourceConnector",
             ["table.whitelist"] = "sales,sales_deleted",
@@ -57,7 +57,7 @@ public sealed class TableCopyKillTests(DatabaseServers servers) : IDisposable
             ["predicates.deleted.type"] = "org.apache.kafka.connect.transforms.predicates.TopicNameMatches",
             ["predicates.deleted.pattern"] = "(?i).*_deleted",
         });
-        await CreateAsync("out", new()
+        await CreateConnectorAsync("out", new()
         {
             ["connector.class"] = "io.confluent.connect.jdbc.JdbcSinkConnector",
             ["topics"] = topic,
@@ -72,15 +72,15 @@ public sealed class TableCopyKillTests(DatabaseServers servers) : IDisposable
         var random = new Random(1);
         for (var kill = 0; kill <= Kills; kill++)
         {
-            Change();
+            ChangeRows();
             await CatchUpAsync();
-            Change();
+            ChangeRows();
             if (kill < Kills)
             {
                 // The node dies somewhere on the way of the last changes, and misses the next.
                 await Task.Delay(random.Next(600));
                 node.Kill();
-                Change();
+                ChangeRows();
                 node.Start(options);
             }
         }
@@ -90,11 +90,12 @@ public sealed class TableCopyKillTests(DatabaseServers servers) : IDisposable
         // The texts of rows have whole seconds, so the database compares the fractions.
         Assert.Empty(database.Query("SELECT s.id FROM sales s JOIN copies c ON c.id = s.id WHERE c.updated_at <> s.updated_at"));
 
-        void Change()
+        void ChangeRows()
         {
             // Each round has a later time, and one transaction, so that no poll sees a part of it. SQLite keeps a time as a text, so it has
             // the form that the sink writes, with milliseconds.
-            var time = $"'2024-01-01 00:{++round:00}:00.125'";
+            round++;
+            var time = $"'2024-01-01 00:{round:00}:00.125'";
             database.RunTogether([
                 $"UPDATE sales SET item = 'changed {round}', updated_at = {time} WHERE id BETWEEN {round * 7} AND {round * 20}",
                 $"INSERT INTO sales_deleted SELECT id, {time} FROM sales WHERE id BETWEEN {round * 10} AND {(round * 10) + 3}",
@@ -115,7 +116,7 @@ public sealed class TableCopyKillTests(DatabaseServers servers) : IDisposable
                 () => $"the copy has round {round}: {status}");
         }
 
-        async Task CreateAsync(string name, Dictionary<string, string> config)
+        async Task CreateConnectorAsync(string name, Dictionary<string, string> config)
         {
             config["connection.url"] = database.Url;
             config["key.converter.schemas.enable"] = config["value.converter.schemas.enable"] = "true";

@@ -48,8 +48,8 @@ internal sealed class UpgradeLoad : IDisposable
     }
 
     /// <summary>
-    /// Each acknowledged record has to stand where the cluster said, no record twice, and the group's offsets where it was notified that they are
-    /// kept.
+    /// Each acknowledged record must be at its acknowledged offset, no record may be duplicated, and the group's
+    /// offsets must equal its last acknowledged commits.
     /// </summary>
     public void StopAndCheck()
     {
@@ -99,7 +99,7 @@ internal sealed class UpgradeLoad : IDisposable
             new ProducerConfig { BootstrapServers = _bootstrap, EnableIdempotence = true, Acks = Acks.All, LingerMs = 1 }).Build();
         for (var number = 0L; !_stop.IsCancellationRequested; number++)
         {
-            producer.Produce(new TopicPartition(Topic, (int)(number % Partitions)), new Message<Null, long> { Value = number }, Keep);
+            producer.Produce(new TopicPartition(Topic, (int)(number % Partitions)), new Message<Null, long> { Value = number }, RecordDelivery);
             if (number % 10 == 0)
             {
                 // A steady rate: about a thousand records a second.
@@ -109,7 +109,7 @@ internal sealed class UpgradeLoad : IDisposable
 
         producer.Flush(Wait.Timeout);
 
-        void Keep(DeliveryReport<Null, long> report)
+        void RecordDelivery(DeliveryReport<Null, long> report)
         {
             if (report.Error.IsError)
             {
@@ -138,7 +138,13 @@ internal sealed class UpgradeLoad : IDisposable
         var read = 0;
         while (!_stop.IsCancellationRequested)
         {
-            if (consumer.Consume(TimeSpan.FromMilliseconds(100)) is not null && ++read % 100 == 0 && TryCommit(consumer, kept))
+            if (consumer.Consume(TimeSpan.FromMilliseconds(100)) is null)
+            {
+                continue;
+            }
+
+            read++;
+            if (read % 100 == 0 && TryCommit(consumer, kept))
             {
                 Interlocked.Exchange(ref _committed, read);
             }

@@ -72,18 +72,19 @@ public sealed class Campaign
         {
             HasAllGroups = _options.HasAllGroups,
         });
+        Action<ViolationKind, string> reportWithoutPartition = (kind, what) => ReportViolation(kind, -1, what);
         var remade = new Lazy<RemadeLoad>(
-            () => new RemadeLoad(cluster, Topic, _clock, new Random(_options.Seed), (kind, what) => ReportViolation(kind, -1, what)));
-        using var registries = new RegistryLoad(cluster, _options.Seed, (kind, what) => ReportViolation(kind, -1, what));
+            () => new RemadeLoad(cluster, Topic, _clock, new Random(_options.Seed), reportWithoutPartition));
+        using var registries = new RegistryLoad(cluster, _options.Seed, reportWithoutPartition);
         using var keys = _options.KeyWriters == 0 ? null : new KeyLoad(
-            cluster, _options.KeyWriters, _options.Seed, () => _clock.Elapsed, (kind, what) => ReportViolation(kind, -1, what));
+            cluster, _options.KeyWriters, _options.Seed, () => _clock.Elapsed, reportWithoutPartition);
         using var schedules = _options.Schedules == 0 ? null : new ScheduleLoad(
             cluster, _options.Partitions, _options.Schedules, _options.Seed, kinds.Any(kind => kind.Needs == Needs.Clocks),
-            (kind, what) => ReportViolation(kind, -1, what));
-        using var copying = new CopyLoad(cluster, _options.Partitions, (kind, what) => ReportViolation(kind, -1, what));
+            reportWithoutPartition);
+        using var copying = new CopyLoad(cluster, _options.Partitions, reportWithoutPartition);
         using var transactions = _options.Transactions == 0 ? null : new TransactionLoad(
             cluster, Topic, _options.Partitions, _options.Transactions, _options.Seed, () => _clock.Elapsed,
-            (kind, what) => ReportViolation(kind, -1, what));
+            reportWithoutPartition);
         var faults = InflictAll(cluster, idle, kinds, load, remade, registries, keys, copying, transactions);
         registries.Stop();
         foreach (var problem in load.Finish())
@@ -179,13 +180,15 @@ public sealed class Campaign
         {
             var what = "";
             var from = _clock.Elapsed;
+            string[] keyTopics = keys is null ? [] : [KeyLoad.Topic];
+            string[] scheduleTopics = _options.Schedules == 0 ? [] : [ScheduleLoad.Topic];
             var scene = new Scene(
                 nodes, Topic, _options.Partitions, _options.Acks, dice, remade, registries, copying,
                 () => _histories.Sum(history => (long)history.AcknowledgedCount), Begin, ReportViolation)
             {
                 Load = load.Settings,
                 Targets = targets,
-                OtherTopics = [.. keys is null ? [] : new[] { KeyLoad.Topic }, .. _options.Schedules == 0 ? [] : new[] { ScheduleLoad.Topic }],
+                OtherTopics = [.. keyTopics, .. scheduleTopics],
             };
             if (DamageFaults.All.Contains(kind))
             {

@@ -3,7 +3,7 @@ using Milena.Faults.Nodes;
 
 namespace Milena.Faults;
 
-/// <summary>Files that take what the nodes and the clients say, and what lay on the disks where that was wrong.</summary>
+/// <summary>The log files of nodes and clients, and copies of the replicas that have violations.</summary>
 /// <param name="folder">Null: nothing is kept.</param>
 /// <param name="nodes">How many there are.</param>
 internal sealed class CampaignLogs(string? folder, int nodes) : IDisposable

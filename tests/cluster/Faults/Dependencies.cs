@@ -80,18 +80,18 @@ internal sealed class Dependencies : IDisposable
             MountPowerCutDisks(options.Nodes);
         }
 
-        var left = wanted.ToLookup(kind => !_missing.ContainsKey(kind.Needs));
-        foreach (var kind in left[false])
+        var byAvailability = wanted.ToLookup(kind => !_missing.ContainsKey(kind.Needs));
+        foreach (var kind in byAvailability[false])
         {
             print($"left out: {kind.Name}: {_missing[kind.Needs]}");
         }
 
-        if (!left[true].Any())
+        if (!byAvailability[true].Any())
         {
             throw new FaultsException("None of the kinds of faults that were asked for can be inflicted here.");
         }
 
-        return [.. left[true]];
+        return [.. byAvailability[true]];
     }
 
     public void Dispose()

@@ -55,7 +55,7 @@ public sealed record FaultsOptions
     /// <summary>Empty: all that the machine permits.</summary>
     public IReadOnlyList<string> Kinds { get; init; } = [];
 
-    /// <summary>A folder for the nodes' own words; null: they are not kept.</summary>
+    /// <summary>A folder for the nodes' log output; null: it is not kept.</summary>
     public string? Logs { get; init; }
 
     /// <summary>The program of another build, which all nodes begin as; null: there is none.</summary>
@@ -142,7 +142,8 @@ public sealed record FaultsOptions
                 throw Wrong($"'{name}' is no option.");
             }
 
-            if (++position >= arguments.Count)
+            position++;
+            if (position >= arguments.Count)
             {
                 throw Wrong($"The option {name} needs a value.");
             }
@@ -187,11 +188,19 @@ public sealed record FaultsOptions
         _ => throw Wrong($"--mirror takes equal, moving or speed, not '{name}'."),
     };
 
-    private static bool IsAll(string name) =>
-        name is "classic" or "all" ? name == "all" : throw Wrong($"--groups takes classic or all, not '{name}'.");
+    private static bool IsAll(string name) => name switch
+    {
+        "classic" => false,
+        "all" => true,
+        _ => throw Wrong($"--groups takes classic or all, not '{name}'."),
+    };
 
-    private static bool IsKafka(string name) =>
-        name is "kafka" or "milena" ? name == "kafka" : throw Wrong($"--source takes kafka or milena, not '{name}'.");
+    private static bool IsKafka(string name) => name switch
+    {
+        "kafka" => true,
+        "milena" => false,
+        _ => throw Wrong($"--source takes kafka or milena, not '{name}'."),
+    };
 
     private static IEnumerable<string> KindsOf(string name) => name == DamageFaults.Name ? DamageFaults.All.Select(kind => kind.Name) : [Kind(name)];
 

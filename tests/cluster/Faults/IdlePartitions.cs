@@ -16,7 +16,7 @@ internal sealed class IdlePartitions
     private readonly Action<string> _say;
     private readonly List<string> _topics = [];
 
-    /// <summary>Makes them, stops all nodes in order and starts them again, and says how long each took and what the nodes weigh.</summary>
+    /// <summary>Creates the partitions, restarts all nodes cleanly, and prints each step's duration and the nodes' memory use.</summary>
     /// <param name="count">0: nothing is done.</param>
     /// <param name="print">Takes a line for each step.</param>
     public IdlePartitions(RealCluster cluster, int count, Action<string> print)

@@ -56,9 +56,13 @@ public sealed class IdleNodeTests
             }.Where(number => run.GetProperty(number).GetDouble() <= 0)
         ];
 
-    /// <summary>Followers fetch where there is something to follow.</summary>
-    private static bool HasFollowers(JsonElement run) =>
-        run.GetProperty("partitions").GetInt32() > 0 == run.GetProperty("kafkaBytesPerSecond").GetDouble() > 0;
+    /// <summary>Followers fetch if and only if the cluster has partitions.</summary>
+    private static bool HasFollowers(JsonElement run)
+    {
+        var hasPartitions = run.GetProperty("partitions").GetInt32() > 0;
+        var hasFetchTraffic = run.GetProperty("kafkaBytesPerSecond").GetDouble() > 0;
+        return hasPartitions == hasFetchTraffic;
+    }
 
     private static List<JsonElement> Measure()
     {

@@ -67,11 +67,13 @@ public sealed class Checker
         var reported = new HashSet<Value>();
         foreach (var (placed, how) in acknowledged.Concat(read))
         {
-            if (!IsDeleted(placed) && logs.Exists(log => !log.Holds(placed)) && reported.Add(placed.Value))
+            var isLost = !IsDeleted(placed) && logs.Exists(log => !log.Holds(placed));
+            if (isLost && reported.Add(placed.Value))
             {
                 var lacking = _replicas.Select(replica => (replica.Node, Log: logs.Find(log => log.Records == replica.Records)!))
                     .Where(replica => !replica.Log.Holds(placed));
-                Add(ViolationKind.Lost, placed.At, $"{placed.Value} was {how} at offset {placed.Offset}; {string.Join(", ", lacking.Select(replica => $"node {replica.Node} holds {replica.Log.At(placed.Offset)} there"))}");
+                var contents = lacking.Select(replica => $"node {replica.Node} holds {replica.Log.At(placed.Offset)} there");
+                Add(ViolationKind.Lost, placed.At, $"{placed.Value} was {how} at offset {placed.Offset}; {string.Join(", ", contents)}");
             }
         }
     }
@@ -83,7 +85,8 @@ public sealed class Checker
         var reported = new HashSet<long>();
         foreach (var (offset, value, at) in observations.Where(placed => placed.Offset != Placed.Unknown))
         {
-            if (!values.TryAdd(offset, value) && values[offset] != value && reported.Add(offset))
+            var isReused = !values.TryAdd(offset, value) && values[offset] != value;
+            if (isReused && reported.Add(offset))
             {
                 Add(ViolationKind.OffsetReused, _firstSeen.GetValueOrDefault(value, at), $"offset {offset} showed {values[offset]} and {value}");
             }
@@ -190,10 +193,15 @@ public sealed class Checker
 
         public IReadOnlyList<Placed> Records { get; } = records;
 
-        public bool Holds(Placed placed) =>
-            placed.Offset == Placed.Unknown
-                ? _values.Value.Contains(placed.Value)
-                : _offsets.TryGetValue(placed.Offset, out var there) && there == placed.Value;
+        public bool Holds(Placed placed)
+        {
+            if (placed.Offset == Placed.Unknown)
+            {
+                return _values.Value.Contains(placed.Value);
+            }
+
+            return _offsets.TryGetValue(placed.Offset, out var stored) && stored == placed.Value;
+        }
 
         /// <summary>What lies at an offset, for a sentence.</summary>
         public string At(long offset) => _offsets.TryGetValue(offset, out var there) ? $"{there}" : "nothing";

@@ -52,10 +52,10 @@ public sealed class CommitLedger(string group)
         }
     }
 
-    /// <summary>The coordinator said so.</summary>
+    /// <summary>Checks and records an offset that the coordinator reported as committed.</summary>
     /// <param name="offset">Null: nothing is committed.</param>
-    /// <param name="asked">Not before this it looked.</param>
-    /// <param name="at">Nor after this.</param>
+    /// <param name="asked">The earliest time at which the coordinator can have read the offset.</param>
+    /// <param name="at">The latest such time.</param>
     public void See(int partition, long? offset, TimeSpan asked, TimeSpan at)
     {
         lock (_lock)
@@ -75,7 +75,8 @@ public sealed class CommitLedger(string group)
     {
         if (!_registers.TryGetValue(partition, out var register))
         {
-            _registers.Add(partition, register = new());
+            register = new();
+            _registers.Add(partition, register);
         }
 
         return register;
@@ -98,7 +99,8 @@ public sealed class CommitLedger(string group)
 
         public void Settle(long offset)
         {
-            if (--Unsettled[offset] == 0)
+            Unsettled[offset]--;
+            if (Unsettled[offset] == 0)
             {
                 Unsettled.Remove(offset);
             }
@@ -114,7 +116,9 @@ public sealed class CommitLedger(string group)
 
             // What was stored before this has been replaced by then.
             var replaced = Known.Where(stored => stored.At < from).Select(stored => stored.Sent).DefaultIfEmpty(TimeSpan.MinValue).Max();
-            return Known.Any(stored => stored.Offset == offset && stored.At >= replaced) || (offset == Nothing && replaced == TimeSpan.MinValue);
+            var mayStillBeStored = Known.Any(stored => stored.Offset == offset && stored.At >= replaced);
+            var mayStillBeUnset = offset == Nothing && replaced == TimeSpan.MinValue;
+            return mayStillBeStored || mayStillBeUnset;
         }
     }
 }

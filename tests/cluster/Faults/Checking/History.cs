@@ -75,7 +75,8 @@ public sealed class PartitionHistory(int partition, int firstWriter = 0)
         {
             if (!_reads.TryGetValue(reader, out var reads))
             {
-                _reads.Add(reader, reads = []);
+                reads = [];
+                _reads.Add(reader, reads);
             }
 
             reads.Add(placed);

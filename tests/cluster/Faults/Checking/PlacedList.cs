@@ -23,10 +23,14 @@ public sealed class PlacedList : IReadOnlyCollection<Placed>
     {
         var run = new Run(placed.Offset, placed.Value.Writer, placed.Value.Number, checked((uint)placed.At.TotalMilliseconds), Length: 1);
         Count++;
-        if (_runs > 0 && At(_runs - 1) is var last && last.IsFollowedBy(run))
+        if (_runs > 0)
         {
-            At(_runs - 1) = last with { Length = last.Length + 1 };
-            return;
+            var last = At(_runs - 1);
+            if (last.IsFollowedBy(run))
+            {
+                At(_runs - 1) = last with { Length = last.Length + 1 };
+                return;
+            }
         }
 
         if (_runs == _chunks.Count * PerChunk)

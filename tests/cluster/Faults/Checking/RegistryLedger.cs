@@ -37,7 +37,9 @@ public sealed class RegistryLedger
             }
 
             _schemas[id] = schema;
-            return _ids.TryAdd(schema, id) || _ids[schema] == id ? null : $"{schema} has got id {id}, and before {_ids[schema]}";
+            _ids.TryAdd(schema, id);
+            var firstId = _ids[schema];
+            return firstId == id ? null : $"{schema} has got id {id}, and before {firstId}";
         }
     }
 
@@ -89,12 +91,12 @@ public sealed class RegistryLedger
         }
     }
 
-    private bool IsOtherwiseKnown(ListedSchema one)
+    private bool IsOtherwiseKnown(ListedSchema listed)
     {
         lock (_lock)
         {
-            return (_schemas.TryGetValue(one.Id, out var schema) && schema != one.Schema)
-                || (_ids.TryGetValue(one.Schema, out var id) && id != one.Id);
+            return (_schemas.TryGetValue(listed.Id, out var schema) && schema != listed.Schema)
+                || (_ids.TryGetValue(listed.Schema, out var id) && id != listed.Id);
         }
     }
 }

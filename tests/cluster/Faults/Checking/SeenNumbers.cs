@@ -15,7 +15,8 @@ public sealed class SeenNumbers
     {
         if (!_seen.TryGetValue((partition, value.Writer), out var words))
         {
-            _seen.Add((partition, value.Writer), words = []);
+            words = [];
+            _seen.Add((partition, value.Writer), words);
         }
 
         var word = checked((int)(value.Number / PerWord));
@@ -27,7 +28,15 @@ public sealed class SeenNumbers
         words[word] |= 1UL << (int)(value.Number % PerWord);
     }
 
-    public bool Has(int partition, Value value) =>
-        _seen.TryGetValue((partition, value.Writer), out var words) && value.Number / PerWord < words.Count
-            && (words[(int)(value.Number / PerWord)] & (1UL << (int)(value.Number % PerWord))) != 0;
+    public bool Has(int partition, Value value)
+    {
+        var word = value.Number / PerWord;
+        if (!_seen.TryGetValue((partition, value.Writer), out var words) || word >= words.Count)
+        {
+            return false;
+        }
+
+        var mask = 1UL << (int)(value.Number % PerWord);
+        return (words[(int)word] & mask) != 0;
+    }
 }

@@ -20,7 +20,11 @@ public static class Silence
         TimeSpan? last = null;
         foreach (var at in acknowledgedAt)
         {
-            longest = at > from ? Longer(longest, new Gap(last ?? from, at)) : longest;
+            if (at > from)
+            {
+                longest = Longer(longest, new Gap(last ?? from, at));
+            }
+
             if (at >= to)
             {
                 return longest;
@@ -32,7 +36,7 @@ public static class Silence
         return Longer(longest, new Gap(last ?? from, to));
     }
 
-    /// <summary>The smallest of some times that so large a share of them does not exceed.</summary>
+    /// <summary>The nearest-rank percentile: the smallest time that this share of the times does not exceed.</summary>
     public static TimeSpan Percentile(IReadOnlyCollection<TimeSpan> times, double share) =>
         times.Order().ElementAt(Math.Max(0, (int)Math.Ceiling(share * times.Count) - 1));
 

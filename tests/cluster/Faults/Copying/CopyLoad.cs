@@ -64,9 +64,13 @@ public sealed class CopyLoad(RealCluster cluster, int partitions, Action<Violati
     public void Start(int instance)
     {
         _instances[instance]?.Dispose();
-        var process = _instances[instance] = Process.Start(new ProcessStartInfo(Program,
-            ["run", cluster.Bootstrap, "copier", "copy"])
-        { RedirectStandardOutput = true, RedirectStandardError = true })!;
+        var startInfo = new ProcessStartInfo(Program, ["run", cluster.Bootstrap, "copier", "copy"])
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        };
+        var process = Process.Start(startInfo)!;
+        _instances[instance] = process;
         process.ErrorDataReceived += (_, line) =>
         {
             lock (_lock)
@@ -92,7 +96,13 @@ public sealed class CopyLoad(RealCluster cluster, int partitions, Action<Violati
         {
             before = Count;
             missing = [];
-            Wait.TryUntil(() => (missing = Missing(histories)).Count == 0, Timeout);
+            Wait.TryUntil(
+                () =>
+                {
+                    missing = Missing(histories);
+                    return missing.Count == 0;
+                },
+                Timeout);
         }
         while (missing.Count > 0 && Count > before && !_reading.IsCompleted);
 

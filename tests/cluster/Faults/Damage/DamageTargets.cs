@@ -60,12 +60,13 @@ public sealed class DamageTargets(string topic, Random random)
         var ofRecords = parsed.Topic == topic ? DirectoryPart.LoadRecords : DirectoryPart.InternalRecords;
         DamageTarget Target(string path, DirectoryPart part, string kind) =>
             new(path, partition is null ? QuorumPartOf(kind) : part, kind, partition);
+        string GetSegmentKind(string path) => path == segments[^1] ? "active segment" : "closed segment";
+        static string GetFileKind(string path) => Path.HasExtension(path) ? Path.GetExtension(path) : Path.GetFileName(path);
         return
         [
             Target(folder, ofRecords, "folder"),
-            .. segments.Select(path => Target(path, ofRecords, path == segments[^1] ? "active segment" : "closed segment")),
-            .. files.Except(segments).Select(
-                path => Target(path, DirectoryPart.PartitionFiles, Path.HasExtension(path) ? Path.GetExtension(path) : Path.GetFileName(path))),
+            .. segments.Select(path => Target(path, ofRecords, GetSegmentKind(path))),
+            .. files.Except(segments).Select(path => Target(path, DirectoryPart.PartitionFiles, GetFileKind(path))),
         ];
     }
 

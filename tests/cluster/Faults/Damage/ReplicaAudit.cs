@@ -58,9 +58,15 @@ internal sealed class ReplicaAudit(RealCluster cluster, string topic)
         {
             // Each replica is compared with one that was read before it, because the logs grow meanwhile.
             var replicas = ids.Append(ids[0]).Select(id => (Id: id, Content: Read(id, partition))).ToList();
-            return replicas.Zip(replicas.Skip(1), (earlier, later) => Lacking(partition, earlier.Content, later.Content) is { } offset
-                ? $"node {later.Id} lacks offset {offset} of node {earlier.Id}"
-                : null).FirstOrDefault(problem => problem is not null);
+            foreach (var (earlier, later) in replicas.Zip(replicas.Skip(1)))
+            {
+                if (Lacking(partition, earlier.Content, later.Content) is { } offset)
+                {
+                    return $"node {later.Id} lacks offset {offset} of node {earlier.Id}";
+                }
+            }
+
+            return null;
         }
         catch (Exception e) when (e is InvalidDataException or IOException)
         {

@@ -41,8 +41,10 @@ public sealed class ReplicaContent
         for (var position = 0; position < bytes.Length;)
         {
             var rest = bytes.AsSpan(position);
-            if (RecordBatchHeader.TryRead(rest, out var header) != ErrorCode.None || header.SizeInBytes > rest.Length
-                || RecordBatchHeader.ComputeCrc(rest[..header.SizeInBytes]) != header.Crc || header.BaseOffset < EndOffset)
+            var isIntact = RecordBatchHeader.TryRead(rest, out var header) == ErrorCode.None
+                && header.SizeInBytes <= rest.Length
+                && RecordBatchHeader.ComputeCrc(rest[..header.SizeInBytes]) == header.Crc;
+            if (!isIntact || header.BaseOffset < EndOffset)
             {
                 throw new InvalidDataException($"{path} is damaged at byte {position}");
             }

@@ -100,7 +100,9 @@ public sealed class KeyChecker
         }
 
         var previous = places[0] == 0 ? KeyVersion.None : _offsets[places[0] - 1];
-        if (append.Outcome is AppendOutcome.Conflict or AppendOutcome.Rejected || (append.Expected != KeyVersion.Any && append.Expected != previous))
+        var wasRefused = append.Outcome is AppendOutcome.Conflict or AppendOutcome.Rejected;
+        var followsWrongVersion = append.Expected != KeyVersion.Any && append.Expected != previous;
+        if (wasRefused || followsWrongVersion)
         {
             Report(ViolationKind.WrongVersion, append.Ended, $"{append} is in the log after version {previous}");
         }
@@ -141,10 +143,19 @@ public sealed class KeyChecker
             while (ended.TryPeek(out var earlier) && earlier.Ended < step.Operation.Began)
             {
                 ended.Dequeue();
-                newest = newest is null || earlier.Version > newest.Version ? earlier : newest;
+                if (newest is null || earlier.Version > newest.Version)
+                {
+                    newest = earlier;
+                }
             }
 
-            if (newest is not null && (step.Version < newest.Version || (step.Writes && step.Version == newest.Version)))
+            if (newest is null)
+            {
+                continue;
+            }
+
+            var writesVersionAlreadySeen = step.Writes && step.Version == newest.Version;
+            if (step.Version < newest.Version || writesVersionAlreadySeen)
             {
                 var gap = (step.Operation.Began - newest.Ended).TotalMilliseconds.ToString("F1", CultureInfo.InvariantCulture);
                 Report(

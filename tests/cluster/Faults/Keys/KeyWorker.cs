@@ -61,26 +61,33 @@ internal sealed class KeyWorker(string bootstrap, int number, Random random, Fun
 
     private async Task ReadAsync(string key)
     {
+        // The fourth kind of read takes a page from the last known version.
+        const int Latest = 0;
+        const int FromRandomVersion = 1;
+        const int VersionOnly = 2;
         var known = Math.Max(_versions[key], 0);
         var kind = random.Next(4);
-        var from = kind == 1 ? random.NextInt64(known + 1) : known;
-        var maxRecords = kind == 2 ? 0 : random.Next(1, MaxPageRecords + 1);
+        var from = kind == FromRandomVersion ? random.NextInt64(known + 1) : known;
+        var maxRecords = kind == VersionOnly ? 0 : random.Next(1, MaxPageRecords + 1);
         var began = clock();
         try
         {
-            var page = await (kind == 0
+            var page = await (kind == Latest
                 ? _client.Keys.ReadLatestAsync<string, long>(KeyLoad.Topic, key)
                 : _client.Keys.ReadPageAsync<string, long>(KeyLoad.Topic, key, from, maxRecords));
             var (first, last) = kind switch
             {
-                0 => (page.Version, page.Version),
-                2 => (0, -1),
+                Latest => (page.Version, page.Version),
+                VersionOnly => (0, -1),
                 _ => (from, page.NextVersion - 1 ?? page.Version),
             };
             var records = page.Records.Select(record => KeyedRecord.Of(record.Offset, record.Value)).ToArray();
             History.Add((key, new KeyRead(began, clock(), page.Version, first, last, records)));
             _versions[key] = page.Version;
-            Interlocked.Add(ref _succeeded, OnlyReads ? 1 : 0);
+            if (OnlyReads)
+            {
+                Interlocked.Increment(ref _succeeded);
+            }
         }
         catch (ClientException e)
         {
@@ -106,7 +113,10 @@ internal sealed class KeyWorker(string bootstrap, int number, Random random, Fun
         while (append.Outcome == AppendOutcome.Unknown && id is not null && random.Next(3) > 0)
         {
             var repeated = await SendAsync(key, append, id, CancellationToken.None);
-            append = repeated.Outcome == AppendOutcome.Rejected ? append : repeated;
+            if (repeated.Outcome != AppendOutcome.Rejected)
+            {
+                append = repeated;
+            }
         }
 
         Complete(key, append);
@@ -157,7 +167,10 @@ internal sealed class KeyWorker(string bootstrap, int number, Random random, Fun
     {
         History.Add((key, append with { Ended = clock() }));
         _versions[key] = Math.Max(_versions[key], append.Version);
-        Interlocked.Add(ref _succeeded, append.Outcome == AppendOutcome.Acknowledged ? 1 : 0);
+        if (append.Outcome == AppendOutcome.Acknowledged)
+        {
+            Interlocked.Increment(ref _succeeded);
+        }
     }
 
     private void ReportUnlessRetriable(string key, ClientException error)

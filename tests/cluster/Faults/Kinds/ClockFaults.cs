@@ -1,6 +1,6 @@
 namespace Milena.Faults.Kinds;
 
-/// <summary>Wall clocks that are wrong. Nothing that keeps records may hang on one.</summary>
+/// <summary>Wrong wall clocks. The durability of records must not depend on the wall clock.</summary>
 internal static class ClockFaults
 {
     private const int MinSeconds = 8;

@@ -62,7 +62,9 @@ internal static class NetworkFaults
     {
         var (id, _) = scene.SomeLeader();
         var others = scene.Others(id).ToList();
-        return scene.Random.Next(2) == 0 ? (id, others[scene.Random.Next(others.Count)]) : (others[scene.Random.Next(others.Count)], id);
+        var startsAtLeader = scene.Random.Next(2) == 0;
+        var other = others[scene.Random.Next(others.Count)];
+        return startsAtLeader ? (id, other) : (other, id);
     }
 
     private static void CutFromOthers(Scene scene, NodeNetwork network, int id)

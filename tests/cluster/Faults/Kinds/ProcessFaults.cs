@@ -120,7 +120,7 @@ internal static class ProcessFaults
         }
     }
 
-    /// <summary>Each looks for somebody who could lead in its place, until nobody is left.</summary>
+    /// <summary>Each node tries to hand over its leaderships, until no node is left.</summary>
     private static void RestartAll(Scene scene)
     {
         scene.Print(scene.Everybody);

@@ -53,7 +53,7 @@ internal static class RemadeFaults
             topics.RemakeNext();
         }
 
-        // The topics have dice of their own: this thread and the other one do not share any.
+        // The topics have their own random generator: this thread and the other one do not share any.
         DoWhile(topics.RemakeNext, () =>
         {
             Parallel.ForEach(ids, id => End(scene, id, isKilled));
@@ -142,21 +142,21 @@ internal static class RemadeFaults
         {
             scene.Cluster.Node(id).Kill();
         }
-        else if (scene.Cluster.Node(id).Stop() is var code and not 0)
+        else
         {
-            throw new InvalidOperationException($"Node {id} ended with exit code {code} on SIGTERM.");
+            ProcessFaults.Stop(scene, id);
         }
     }
 
     /// <summary>Does something again and again while something else happens.</summary>
-    private static void DoWhile(Action act, Action happens)
+    private static void DoWhile(Action repeatedAction, Action fault)
     {
-        var happening = Task.Run(happens);
+        var happening = Task.Run(fault);
         try
         {
             while (!happening.IsCompleted)
             {
-                act();
+                repeatedAction();
             }
         }
         finally

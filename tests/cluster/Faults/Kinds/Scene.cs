@@ -9,7 +9,7 @@ using Milena.Support;
 
 namespace Milena.Faults.Kinds;
 
-/// <summary>What a fault is inflicted on, and its dice.</summary>
+/// <summary>The cluster and loads that a fault is inflicted on, and its random generator.</summary>
 /// <param name="acks">1 where a leader acknowledges alone what is written, -1 where the others have to have it.</param>
 /// <param name="remade">Made when it is asked for first.</param>
 /// <param name="registries">Begins when a fault needs it first.</param>
@@ -62,13 +62,19 @@ public sealed class Scene(
     public int AnyPartition() => Random.Next(partitions);
 
     /// <summary>
-    /// A partition has none for a moment where leaders change although nothing is done to anybody, as on a machine that has too much to do.
+    /// Waits for a leader. On an overloaded machine, a partition may briefly have none even without a fault.
     /// </summary>
     public int LeaderOf(int partition)
     {
         var leader = NoLeader;
         Wait.Until(
-            () => (leader = Cluster.Describe(Topic)[partition].LeaderId) != NoLeader, LeaderTimeout, () => $"partition {partition} has a leader");
+            () =>
+            {
+                leader = Cluster.Describe(Topic)[partition].LeaderId;
+                return leader != NoLeader;
+            },
+            LeaderTimeout,
+            () => $"partition {partition} has a leader");
         return leader;
     }
 
@@ -89,7 +95,7 @@ public sealed class Scene(
     /// <summary>A node, whatever it does.</summary>
     public int AnyNode() => 1 + Random.Next(Cluster.Nodes.Count);
 
-    /// <summary>One of some.</summary>
+    /// <summary>Picks a random element.</summary>
     public T AnyOf<T>(IReadOnlyList<T> some) => some[Random.Next(some.Count)];
 
     /// <summary>All nodes, for a sentence.</summary>
@@ -97,12 +103,12 @@ public sealed class Scene(
 
     public IEnumerable<int> Others(int id) => Cluster.Ids.Where(other => other != id);
 
-    /// <summary>Lets some time pass, chosen by chance between whole seconds.</summary>
+    /// <summary>Picks a random duration in whole seconds; both bounds are inclusive.</summary>
     public TimeSpan Duration(int fromSeconds, int toSeconds) => TimeSpan.FromSeconds(Random.Next(fromSeconds, toSeconds + 1));
 
     /// <summary>For how long a killed node stays away.</summary>
     public TimeSpan DownTime() => Duration(MinDownSeconds, MaxDownSeconds);
 
-    /// <summary>The fault lasts: that time passes is what it is about.</summary>
+    /// <summary>Sleeps on purpose, to keep a fault in effect for this long.</summary>
     public static void Hold(TimeSpan time) => Thread.Sleep(time);
 }

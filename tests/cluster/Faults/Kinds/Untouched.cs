@@ -5,7 +5,7 @@ using Milena.Faults.Checking;
 
 namespace Milena.Faults.Kinds;
 
-/// <summary>Nothing is done to anybody: whoever is taken for gone under the load alone is so falsely.</summary>
+/// <summary>No fault is inflicted, so a node that is declared dead under the load alone is a false alarm.</summary>
 internal static class Untouched
 {
     private const int PassingPartitions = 6;

@@ -42,7 +42,10 @@ internal sealed class IdleGroups(LoadSettings settings)
         {
             long? found = null;
             await RetryAsync(async () =>
-                found = (await client.Admin.ListGroupOffsetsAsync(group)).TryGetValue(_partition, out var committed) ? committed.Offset : null);
+            {
+                var offsets = await client.Admin.ListGroupOffsetsAsync(group);
+                found = offsets.TryGetValue(_partition, out var committed) ? committed.Offset : null;
+            });
             if (found != offset)
             {
                 lost.Add($"{group} committed offset {offset}, and gets {(found is null ? "nothing" : $"offset {found}")}");

@@ -41,13 +41,17 @@ public abstract class LoadConsumer : IDisposable
         var hasAll = Wait.TryUntil(() => HasAll(last), timeout);
         Hangs = !_thread.Stop(closeTime ?? CloseTime);
         _thread.ThrowIfFailed();
-        return (hasAll, Hangs) switch
+        if (hasAll)
         {
-            (true, _) => null,
-            (false, true) => Successor(),
-            _ =>
-                throw new TimeoutException($"Not within {timeout}: {Name} is done with the offsets {string.Join(", ", last)}; it is at {Progress}."),
-        };
+            return null;
+        }
+
+        if (Hangs)
+        {
+            return Successor();
+        }
+
+        throw new TimeoutException($"Not within {timeout}: {Name} is done with the offsets {string.Join(", ", last)}; it is at {Progress}.");
     }
 
     public void Dispose()

@@ -90,7 +90,10 @@ internal sealed class LoadWriter : IDisposable
         {
             for (var partition = 0; partition < partitions; partition++)
             {
-                next[partition] += TryWrite(producer, partition, new Value(writer, next[partition])) ? 1 : 0;
+                if (TryWrite(producer, partition, new Value(writer, next[partition])))
+                {
+                    next[partition]++;
+                }
             }
 
             // After a long wait for the machine it does not catch up: silence is measured, not throughput.
@@ -151,7 +154,7 @@ internal sealed class LoadWriter : IDisposable
         .SetLogHandler((_, line) => Logged(line))
         .Build();
 
-    // What librdkafka has to tell of brokers that went away is what is meant to happen.
+    // librdkafka's reports of lost brokers are expected during faults.
     private void Logged(LogMessage line)
     {
         if (line.Facility == "FAIL")

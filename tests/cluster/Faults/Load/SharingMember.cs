@@ -125,7 +125,8 @@ internal sealed class SharingMember : LoadConsumer
         }
 
         _settings.Histories[partition].Read(assignment.Name, new(offset, Value.From(read.Message.Value), at));
-        _next[partition] = _uncommitted[partition] = offset + 1;
+        _uncommitted[partition] = offset + 1;
+        _next[partition] = offset + 1;
     }
 
     private void Commit(IConsumer<Ignore, byte[]> consumer)

@@ -82,7 +82,9 @@ public static partial class LogComparison
 
             if (hasLeft != hasRight || !areEqual(left.Current, right.Current))
             {
-                return $"the source has {(hasLeft ? show(left.Current) : "no more")}; the mirror has {(hasRight ? show(right.Current) : "no more")}";
+                var sourceItem = hasLeft ? show(left.Current) : "no more";
+                var mirrorItem = hasRight ? show(right.Current) : "no more";
+                return $"the source has {sourceItem}; the mirror has {mirrorItem}";
             }
         }
     }

@@ -126,17 +126,20 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
     private Task<Cost> MeasureAsync(Func<Task<double>> part, params int[] processes) => Task.Run(async () =>
     {
         var clock = Stopwatch.StartNew();
-        var from = await ReachAsync(WarmUp);
-        var to = await ReachAsync(1);
+        var from = await WaitForProgressAsync(WarmUp);
+        var to = await WaitForProgressAsync(1);
         var bytes = (to.Part - from.Part) * _bytes;
-        return bytes > 0
-            ? new Cost(bytes / 1e6 / (to.Time - from.Time).TotalSeconds, (to.Cpu - from.Cpu) / (bytes / 1e9))
-            : throw new FaultsException("The records were copied too fast to measure it. Give more --records.");
-
-        async Task<(double Part, TimeSpan Time, double Cpu)> ReachAsync(double goal)
+        if (bytes > 0)
         {
-            double reached;
-            while ((reached = await part()) < goal)
+            return new Cost(bytes / 1e6 / (to.Time - from.Time).TotalSeconds, (to.Cpu - from.Cpu) / (bytes / 1e9));
+        }
+
+        throw new FaultsException("The records were copied too fast to measure it. Give more --records.");
+
+        async Task<(double Part, TimeSpan Time, double Cpu)> WaitForProgressAsync(double goal)
+        {
+            var reached = await part();
+            while (reached < goal)
             {
                 if (clock.Elapsed > Timeout)
                 {
@@ -144,6 +147,7 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
                 }
 
                 await Task.Delay(TimeSpan.FromMilliseconds(10));
+                reached = await part();
             }
 
             return (reached, clock.Elapsed, processes.Sum(CpuSecondsOf));
@@ -159,13 +163,19 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
         await own.StartMirrorAsync(source, [Calm], print);
         await using var consumer = own.Client.CreateConsumer<byte[], byte[]>([Calm], group: null);
         var ticks = (options.Seconds + warmUpSeconds) * perSecond;
-        var each = Math.Max(1, options.Rate / perSecond);
+        var recordsPerTick = Math.Max(1, options.Rate / perSecond);
         var writing = Task.Run(async () =>
         {
             using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1.0 / perSecond));
-            for (var record = 0; record < ticks * each && (record % each > 0 || await timer.WaitForNextTickAsync()); record++)
+            for (var record = 0; record < ticks * recordsPerTick; record++)
             {
-                var sent = BitConverter.GetBytes(record < warmUpSeconds * perSecond * each ? 0 : Stopwatch.GetTimestamp());
+                var isFirstOfTick = record % recordsPerTick == 0;
+                if (isFirstOfTick && !await timer.WaitForNextTickAsync())
+                {
+                    break;
+                }
+
+                var sent = BitConverter.GetBytes(record < warmUpSeconds * perSecond * recordsPerTick ? 0 : Stopwatch.GetTimestamp());
                 await source.Client.Producer.PostAsync(Calm, sent, new byte[options.ValueBytes], partition: record % options.Partitions);
             }
 
@@ -173,7 +183,7 @@ internal sealed class MirrorSpeed(FaultsOptions options, Site source, Site own, 
         });
         using var timeout = new CancellationTokenSource(Site.Timeout + TimeSpan.FromSeconds(options.Seconds));
         List<double> delays = [];
-        for (var record = 0; record < ticks * each; record++)
+        for (var record = 0; record < ticks * recordsPerTick; record++)
         {
             var sent = BitConverter.ToInt64((await consumer.NextAsync(timeout.Token)).Key);
             if (sent is not 0)

@@ -54,7 +54,12 @@ internal sealed class MovedCopier(
     {
         long[] wanted = [], found = [];
         return UntilAsync(
-            async () => Enumerable.SequenceEqual(wanted = await goal(), found = await OffsetsAsync(site)),
+            async () =>
+            {
+                wanted = await goal();
+                found = await OffsetsAsync(site);
+                return Enumerable.SequenceEqual(wanted, found);
+            },
             () => $"{Group} has the offsets {string.Join(", ", wanted)} in the {site.Name}; it has {string.Join(", ", found)}");
     }
 

@@ -79,7 +79,7 @@ internal sealed class MovingCampaign(FaultsOptions options, Site source, Site ow
     private async Task MoveBackAsync()
     {
         await Task.WhenAll(_copiers.Select(copier => copier.StopAsync()));
-        // A coordinator of the source that is killed may write a marker twice, which closes the way back for transactions.
+        // A coordinator of the source that is killed may write a marker twice, which prevents failback of transactions.
         await KillDuringAsync(own, () =>
         {
             own.Command(print, "back", "--all");

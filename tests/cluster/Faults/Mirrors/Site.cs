@@ -62,13 +62,19 @@ internal sealed class Site : IAsyncDisposable
     public void Command(Action<string> print, string verb, params string[] arguments)
     {
         string? error = null;
-        Wait.Until(() => (error = TryCommand(verb, arguments)) is null || !Said(), Timeout, () => $"milena mirror {verb} succeeds: {error}");
+        Wait.Until(TryOnce, Timeout, () => $"milena mirror {verb} succeeds: {error}");
 
-        bool Said()
+        bool TryOnce()
         {
+            error = TryCommand(verb, arguments);
+            if (error is null)
+            {
+                return true;
+            }
+
             print($"milena mirror {verb}: {error}");
             Thread.Sleep(TimeSpan.FromSeconds(1));
-            return true;
+            return false;
         }
     }
 
@@ -86,7 +92,11 @@ internal sealed class Site : IAsyncDisposable
     {
         MirrorDescription? mirror = null;
         return Wait.UntilAsync(
-            async () => (mirror = (await Client.Admin.DescribeMirrorsAsync(Mirror))[0]).Topics.All(topic => topic.State == state),
+            async () =>
+            {
+                mirror = (await Client.Admin.DescribeMirrorsAsync(Mirror))[0];
+                return mirror.Topics.All(topic => topic.State == state);
+            },
             () => $"all topics are {state}: {string.Join("; ", mirror!.Topics.Select(topic => $"{topic.Name} is {topic.State} {topic.Note}"))}; "
                 + string.Join("; ", mirror.Rounds.SelectMany(round => round.Notes.Select(note => note.Text).Append(round.Error)).OfType<string>()));
     }
@@ -101,7 +111,12 @@ internal sealed class Site : IAsyncDisposable
         var here = "";
         var there = "";
         await Wait.UntilAsync(
-            async () => (there = await other.RangesAsync(topic)) == (here = await RangesAsync(topic)),
+            async () =>
+            {
+                there = await other.RangesAsync(topic);
+                here = await RangesAsync(topic);
+                return there == here;
+            },
             () => $"{topic} has the offsets {there} of the {other.Name}; the {Name} has {here}");
     }
 

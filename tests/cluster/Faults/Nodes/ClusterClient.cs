@@ -17,8 +17,13 @@ public sealed class ClusterClient(IReadOnlyList<NodeProcess> nodes)
     {
         TResponse? response = null;
         Wait.Until(
-            () => (response = Enumerable.Range(1, nodes.Count).Select(id => TryRequest<TResponse>(id, key, version, request))
-                .FirstOrDefault(item => item is not null)) is not null,
+            () =>
+            {
+                response = Enumerable.Range(1, nodes.Count)
+                    .Select(id => TryRequest<TResponse>(id, key, version, request))
+                    .FirstOrDefault(item => item is not null);
+                return response is not null;
+            },
             Timeout,
             () => $"a node answers {key}");
         return response!;

@@ -79,7 +79,7 @@ public sealed class NodeNetwork : IDisposable
     }
 
     /// <summary>
-    /// Both directions carry so much and no more, behind a queue of so many packets: what does not fit in is lost, what does is late.
+    /// Limits the rate and the queue length in both directions. Queued packets are delayed, and the rest are dropped.
     /// </summary>
     public void Slow(int one, int other, int kbit, int packets)
     {

@@ -153,7 +153,11 @@ public sealed class RealCluster : IDisposable
         var request = new CreateTopicsRequest { TimeoutMs = CreateTimeoutMs, Topics = [topic] };
         CreateTopicsResponse.CreatableTopicResult? result = null;
         Wait.Until(
-            () => (result = Client.RequestAny<CreateTopicsResponse>(ApiKey.CreateTopics, 7, request).Topics[0]).ErrorCode is not (ErrorCode.NotController or ErrorCode.RequestTimedOut),
+            () =>
+            {
+                result = Client.RequestAny<CreateTopicsResponse>(ApiKey.CreateTopics, 7, request).Topics[0];
+                return !IsControllerUnavailable(result.ErrorCode);
+            },
             Timeout,
             () => $"the topic {name} is created; the last response: {result?.ErrorCode}");
         // It exists where an earlier request was carried out and its response did not come.
@@ -177,7 +181,11 @@ public sealed class RealCluster : IDisposable
         var request = new DeleteTopicsRequest { TimeoutMs = CreateTimeoutMs, Topics = [topic] };
         var error = ErrorCode.None;
         Wait.Until(
-            () => (error = Client.RequestAny<DeleteTopicsResponse>(ApiKey.DeleteTopics, 6, request).Responses[0].ErrorCode) is not (ErrorCode.NotController or ErrorCode.RequestTimedOut),
+            () =>
+            {
+                error = Client.RequestAny<DeleteTopicsResponse>(ApiKey.DeleteTopics, 6, request).Responses[0].ErrorCode;
+                return !IsControllerUnavailable(error);
+            },
             Timeout,
             () => $"the topic {name} is deleted; the last response: {error}");
         // It is gone where an earlier request was carried out and its response did not come.
@@ -201,7 +209,13 @@ public sealed class RealCluster : IDisposable
     public bool TryLead(int id, IReadOnlyList<TopicPartition> partitions, TimeSpan timeout)
     {
         var left = partitions.ToList();
-        return Wait.TryUntil(() => left.RemoveAll(LeadsOrIsElected) >= 0 && left.Count == 0, timeout);
+        return Wait.TryUntil(
+            () =>
+            {
+                left.RemoveAll(LeadsOrIsElected);
+                return left.Count == 0;
+            },
+            timeout);
 
         bool LeadsOrIsElected(TopicPartition partition)
         {
@@ -251,15 +265,18 @@ public sealed class RealCluster : IDisposable
         }
     }
 
-    /// <summary>All nodes have to say so, and of the same leaders: one that was paused still tells for a while what was before.</summary>
+    /// <summary>All nodes must report full ISRs and the same leaders: a node that was paused has stale metadata for a while.</summary>
     /// <exception cref="TimeoutException">They do not; the message has what each says.</exception>
     public void WaitUntilAllInSync(string topic) => Wait.Until(
-        () => Ids.Select(id => StateAt(id, topic)).ToList() is var states
-            && states.TrueForAll(state => state.InSync && state.Leaders == states[0].Leaders),
+        () =>
+        {
+            var states = Ids.Select(id => StateAt(id, topic)).ToList();
+            return states.TrueForAll(state => state.InSync && state.Leaders == states[0].Leaders);
+        },
         Timeout,
         () => $"all replicas of {topic} are in sync; the nodes say: {string.Join(" | ", Ids.Select(id => StateAt(id, topic).Leaders))}");
 
-    /// <summary>Has partitions be moved to other replicas; what is under way already of one of them is replaced.</summary>
+    /// <summary>Reassigns partitions to other replicas, replacing any reassignment of them that is in progress.</summary>
     /// <param name="replicas">By partition; null: what is under way is cancelled.</param>
     /// <exception cref="InvalidOperationException">The cluster refused.</exception>
     public void Reassign(string topic, IReadOnlyDictionary<int, IReadOnlyList<int>?> replicas)
@@ -267,12 +284,15 @@ public sealed class RealCluster : IDisposable
         var request = new AlterPartitionReassignmentsRequest
         {
             TimeoutMs = CreateTimeoutMs,
-            Topics = [new() { Name = topic, Partitions = [.. replicas.Select(replica => Wanted(replica.Key, replica.Value))] }],
+            Topics = [new() { Name = topic, Partitions = [.. replicas.Select(replica => CreateReassignment(replica.Key, replica.Value))] }],
         };
         List<ErrorCode> errors = [];
         Wait.Until(
-            () => !(errors = ErrorsOf(Client.RequestAny<AlterPartitionReassignmentsResponse>(ApiKey.AlterPartitionReassignments, 0, request)))
-                .Exists(error => error is ErrorCode.NotController or ErrorCode.RequestTimedOut),
+            () =>
+            {
+                errors = ErrorsOf(Client.RequestAny<AlterPartitionReassignmentsResponse>(ApiKey.AlterPartitionReassignments, 0, request));
+                return !errors.Exists(IsControllerUnavailable);
+            },
             Timeout,
             () => $"partitions of {topic} are reassigned; the last response: {string.Join(", ", errors)}");
         // Where one is to be cancelled it may have come to its end meanwhile.
@@ -282,7 +302,7 @@ public sealed class RealCluster : IDisposable
             throw new InvalidOperationException($"Partitions of {topic} cannot be reassigned: {wrong}");
         }
 
-        static AlterPartitionReassignmentsRequest.ReassignablePartition Wanted(int partition, IReadOnlyList<int>? ids) => new()
+        static AlterPartitionReassignmentsRequest.ReassignablePartition CreateReassignment(int partition, IReadOnlyList<int>? ids) => new()
         {
             PartitionIndex = partition,
             Replicas = ids is null ? null : [.. ids],
@@ -302,7 +322,11 @@ public sealed class RealCluster : IDisposable
         var before = Layout(id);
         var left = before;
         Wait.Until(
-            () => (left = [.. Layout(id).Intersect(before)]).Count == 0 || !TryMove(),
+            () =>
+            {
+                left = [.. Layout(id).Intersect(before)];
+                return left.Count == 0 || !TryMove();
+            },
             Timeout,
             () => $"node {id} has moved its replicas; left: {string.Join(", ", left)}");
 
@@ -330,7 +354,8 @@ public sealed class RealCluster : IDisposable
     /// </summary>
     public (bool InSync, string Leaders) StateAt(int id, string topic)
     {
-        if (Client.TryRequest<MetadataResponse>(id, ApiKey.Metadata, 12, new MetadataRequest { Topics = [new() { Name = topic }], AllowAutoTopicCreation = false }) is not { } response)
+        var request = new MetadataRequest { Topics = [new() { Name = topic }], AllowAutoTopicCreation = false };
+        if (Client.TryRequest<MetadataResponse>(id, ApiKey.Metadata, 12, request) is not { } response)
         {
             return (false, Node(id).IsRunning ? "no response" : "it does not run");
         }
@@ -338,11 +363,11 @@ public sealed class RealCluster : IDisposable
         var partitions = InOrder(response);
         var leaders = partitions.Select(
             partition => $"{partition.PartitionIndex}: leader {partition.LeaderId} in epoch {partition.LeaderEpoch}, isr {string.Join(',', partition.IsrNodes.Order())}");
-        return (
-            partitions.Count > 0
-                && partitions.TrueForAll(partition => partition.IsrNodes.Count == Replicas && partition.ReplicaNodes.Count == Replicas
-                    && partition.LeaderId > 0),
-            string.Join("; ", leaders));
+        var areAllInSync = partitions.Count > 0 && partitions.TrueForAll(IsInSync);
+        return (areAllInSync, string.Join("; ", leaders));
+
+        static bool IsInSync(MetadataResponse.MetadataResponsePartition partition) =>
+            partition.IsrNodes.Count == Replicas && partition.ReplicaNodes.Count == Replicas && partition.LeaderId > 0;
     }
 
     public void Dispose()
@@ -353,33 +378,50 @@ public sealed class RealCluster : IDisposable
         }
     }
 
+    private static bool IsControllerUnavailable(ErrorCode error) =>
+        error is ErrorCode.NotController or ErrorCode.RequestTimedOut;
+
     private static List<MetadataResponse.MetadataResponsePartition> InOrder(MetadataResponse response) =>
         [.. response.Topics[0].Partitions.OrderBy(partition => partition.PartitionIndex)];
 
     /// <returns>In which log directory each replica of a node lies; nothing where the node does not respond.</returns>
-    private List<(string Directory, string Topic, int Partition)> Layout(int id) =>
-    [
-        .. from directory in Client.TryRequest<DescribeLogDirsResponse>(
-            id, ApiKey.DescribeLogDirs, 4, new DescribeLogDirsRequest { Topics = null })?.Results
-        ?? []
-           from topic in directory.Topics
-           from partition in topic.Partitions
-           where !partition.IsFutureKey
-           select (directory.LogDir, topic.Name, partition.PartitionIndex),
-    ];
+    private List<(string Directory, string Topic, int Partition)> Layout(int id)
+    {
+        var request = new DescribeLogDirsRequest { Topics = null };
+        var response = Client.TryRequest<DescribeLogDirsResponse>(id, ApiKey.DescribeLogDirs, 4, request);
+        return
+        [
+            .. from directory in response?.Results ?? []
+               from topic in directory.Topics
+               from partition in topic.Partitions
+               where !partition.IsFutureKey
+               select (directory.LogDir, topic.Name, partition.PartitionIndex),
+        ];
+    }
 
-    private string[] ArgumentsOf(int id) =>
-    [
-        "--node-id", $"{id}",
-        "--data", string.Join(',', LogDirectoriesOf(id)),
-        "--cluster-listen", ClusterAddress(id),
-        "--join", string.Join(',', Ids.Select(ClusterAddress)),
-        "--set", "default.replication.factor=3",
-        "--set", "min.insync.replicas=2",
-        .. RegistryAddress(id) is { } registry ? ["--registry-listen", registry] : Array.Empty<string>(),
-        .. _healthPorts is null ? Array.Empty<string>() : ["--metrics-listen", $"{Node(id).Host}:{_healthPorts[id - 1]}"],
-        .. _settings,
-    ];
+    private string[] ArgumentsOf(int id)
+    {
+        List<string> arguments =
+        [
+            "--node-id", $"{id}",
+            "--data", string.Join(',', LogDirectoriesOf(id)),
+            "--cluster-listen", ClusterAddress(id),
+            "--join", string.Join(',', Ids.Select(ClusterAddress)),
+            "--set", "default.replication.factor=3",
+            "--set", "min.insync.replicas=2",
+        ];
+        if (RegistryAddress(id) is { } registry)
+        {
+            arguments.AddRange(["--registry-listen", registry]);
+        }
+
+        if (_healthPorts is not null)
+        {
+            arguments.AddRange(["--metrics-listen", $"{Node(id).Host}:{_healthPorts[id - 1]}"]);
+        }
+
+        return [.. arguments, .. _settings];
+    }
 
     private string? RegistryAddress(int id) => _registryPorts is null ? null : $"{Node(id).Host}:{_registryPorts[id - 1]}";
 

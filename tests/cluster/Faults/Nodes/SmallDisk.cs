@@ -22,7 +22,7 @@ public sealed class SmallDisk : IDisposable
 
     public string Folder { get; }
 
-    /// <summary>Takes what is free but for some, or all there is where a node writes meanwhile.</summary>
+    /// <summary>Fills the disk except for this much space. If a node writes meanwhile, no space may be left.</summary>
     public void Fill(int leaveKilobytes)
     {
         try

@@ -73,12 +73,21 @@ internal sealed class RegistryClient : IDisposable
         {
             var number = _next();
             Register($"load-{number % Subjects}", $"Schema{number}");
-            if (_random.Next(DeletedOneIn) == 0 && Register(_ownSubject, $"{_ownSubject.Replace('-', '_')}_{own++}"))
+            if (_random.Next(DeletedOneIn) != 0)
+            {
+                continue;
+            }
+
+            var schemaName = $"{_ownSubject.Replace('-', '_')}_{own}";
+            own++;
+            if (Register(_ownSubject, schemaName))
             {
                 _delete(_ownSubject);
                 // An earlier try may have deleted it and lost its response.
-                _ = Send(HttpMethod.Delete, $"/subjects/{_ownSubject}", null, HttpStatusCode.NotFound)
-                    && Send(HttpMethod.Delete, $"/subjects/{_ownSubject}?permanent=true", null, HttpStatusCode.NotFound);
+                if (Send(HttpMethod.Delete, $"/subjects/{_ownSubject}", null, HttpStatusCode.NotFound))
+                {
+                    Send(HttpMethod.Delete, $"/subjects/{_ownSubject}?permanent=true", null, HttpStatusCode.NotFound);
+                }
             }
         }
     }

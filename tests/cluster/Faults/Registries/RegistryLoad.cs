@@ -60,7 +60,13 @@ public sealed class RegistryLoad(RealCluster cluster, int seed, Action<Violation
         foreach (var id in cluster.Ids)
         {
             List<(ViolationKind Kind, string What)> wrong = [];
-            Wait.TryUntil(() => (wrong = Inspect(id)).Count == 0, CheckTimeout);
+            Wait.TryUntil(
+                () =>
+                {
+                    wrong = Inspect(id);
+                    return wrong.Count == 0;
+                },
+                CheckTimeout);
             foreach (var kind in wrong.GroupBy(entry => entry.Kind))
             {
                 reportViolation(kind.Key, $"the registry of node {id}: {kind.First().What}; {kind.Count()} such in all");
@@ -96,19 +102,19 @@ public sealed class RegistryLoad(RealCluster cluster, int seed, Action<Violation
     {
         var registered = _ledger.Registered().Where(entry => !IsDeleted(entry.Subject)).ToList();
         using var request = new HttpRequestMessage(HttpMethod.Get, cluster.RegistryOf(id) + "/schemas?deleted=true");
-        return Ask(request) is { } listed
-            ?
-            [
-                .. _ledger.Check(
-                    registered,
-                    [
-                        .. listed.AsArray().Select(node => node!)
-                            .Select(node =>
-                                new ListedSchema((string)node["subject"]!, (int)node["version"]!, (int)node["id"]!, (string)node["schema"]!))
-                            .Where(schema => !IsDeleted(schema.Subject))
-                    ])
-            ]
-            : [(ViolationKind.Unavailable, "it does not answer")];
+        if (Ask(request) is not { } listed)
+        {
+            return [(ViolationKind.Unavailable, "it does not answer")];
+        }
+
+        var schemas = listed.AsArray()
+            .Select(node => ParseListedSchema(node!))
+            .Where(schema => !IsDeleted(schema.Subject))
+            .ToList();
+        return [.. _ledger.Check(registered, schemas)];
+
+        static ListedSchema ParseListedSchema(JsonNode node) =>
+            new((string)node["subject"]!, (int)node["version"]!, (int)node["id"]!, (string)node["schema"]!);
 
         static bool IsDeleted(string subject) => subject.StartsWith(DeletedPrefix, StringComparison.Ordinal);
     }

@@ -5,15 +5,15 @@ using Milena.Faults.Nodes;
 namespace Milena.Faults.Remade;
 
 /// <summary>
-/// Topics and groups that are deleted and come again under their names. From the first fault that needs them on, they are looked at after every
-/// fault.
+/// Topics and groups that are deleted and recreated with the same names. Once a fault has used them, they are checked
+/// after every fault.
 /// </summary>
 public sealed class RemadeLoad
 {
     private readonly RemadeGroups _groups;
 
-    /// <param name="topic">Which the groups commit offsets of.</param>
-    /// <param name="reportViolation">Takes what the cluster did wrong.</param>
+    /// <param name="topic">The topic for which the groups commit offsets.</param>
+    /// <param name="reportViolation">Called for each violation that is found.</param>
     public RemadeLoad(RealCluster cluster, string topic, Stopwatch clock, Random random, Action<ViolationKind, string> reportViolation)
     {
         Topics = new RemadeTopics(cluster, clock, random, reportViolation);
@@ -23,10 +23,10 @@ public sealed class RemadeLoad
 
     public RemadeTopics Topics { get; }
 
-    /// <summary>Impossible responses to groups.</summary>
+    /// <summary>Fetched offsets that contradict what the groups committed or deleted.</summary>
     public IEnumerable<Violation> CommitViolations => _groups.Violations;
 
-    /// <summary>After a fault, with all nodes there.</summary>
+    /// <summary>Checks topics and groups, then changes the groups again. Call it after a fault, when all nodes run.</summary>
     public void Check()
     {
         Topics.Check();

@@ -52,7 +52,14 @@ internal sealed class RemadeTopic(RealCluster cluster, string name, int minInSyn
         }
 
         cluster.CreateTopic(name, [.. cluster.Ids.OrderBy(_ => random.Next()).Take(RealCluster.Replicas)], minInSync);
-        Wait.Until(() => (_id = IdNow()) != former && _id != Guid.Empty, Timeout, () => $"a node knows the topic {name} that was just made");
+        Wait.Until(
+            () =>
+            {
+                _id = IdNow();
+                return _id != former && _id != Guid.Empty;
+            },
+            Timeout,
+            () => $"a node knows the topic {name} that was just made");
         _client = new PartitionClient(cluster.Client, name, _id);
         _history = new PartitionHistory(partition: 0, _history.FirstWriter + 1);
         Write();

@@ -52,7 +52,14 @@ public sealed class RemadeTopics
     public void CheckReadable()
     {
         var missing = All;
-        if (!Wait.TryUntil(() => (missing = missing.FindAll(topic => !topic.IsReadable())).Count == 0, ReadTimeout))
+        var areAllReadable = Wait.TryUntil(
+            () =>
+            {
+                missing = missing.FindAll(topic => !topic.IsReadable());
+                return missing.Count == 0;
+            },
+            ReadTimeout);
+        if (!areAllReadable)
         {
             _accuse(ViolationKind.Unavailable, $"not all that was acknowledged can be read within {ReadTimeout.TotalSeconds} s of {string.Join(", ", missing.Select(topic => topic.Name))}");
         }

@@ -119,7 +119,8 @@ public sealed class ScheduleLoad : IDisposable
             }
             else
             {
-                var due = DateTimeOffset.UtcNow.AddMilliseconds(random.Next(random.Next(2) == 0 ? MaxDelayMs : 2 * (int)Pause.TotalMilliseconds));
+                var maxDelayMs = random.Next(2) == 0 ? MaxDelayMs : 2 * (int)Pause.TotalMilliseconds;
+                var due = DateTimeOffset.UtcNow.AddMilliseconds(random.Next(maxDelayMs));
                 _sent[value] = new Sent(due, Fate.Either);
                 await _client.ScheduleAsync(Topic, key, value, due);
             }

@@ -31,7 +31,7 @@ internal sealed class CommittedReader : IAsyncDisposable
         {
             if (_reading.IsCompleted)
             {
-                // With what has ended it.
+                // Rethrows the error that ended the reader.
                 await _reading;
             }
 

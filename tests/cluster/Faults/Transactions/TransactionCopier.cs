@@ -109,7 +109,7 @@ internal sealed class TransactionCopier(
         await transaction.AddPositionsAsync(consumer);
     }
 
-    /// <summary>Repeats what the coordinator did not respond: whether the transaction is committed is not known before.</summary>
+    /// <summary>Retries until the coordinator responds, because the transaction's outcome is unknown until then.</summary>
     private async Task CommitAsync(Transaction transaction, long id)
     {
         while (true)

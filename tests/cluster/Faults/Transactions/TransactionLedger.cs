@@ -30,26 +30,41 @@ public sealed class TransactionLedger(Func<TimeSpan> clock)
             throw new InvalidOperationException($"Transaction {transaction} has ended already.");
         }
 
-        Interlocked.Add(ref _committed, isCommitted ? 1 : 0);
+        if (isCommitted)
+        {
+            Interlocked.Increment(ref _committed);
+        }
     }
 
-    /// <param name="reader">For the sentences.</param>
+    /// <param name="reader">The reader's name in the messages of violations.</param>
     /// <param name="copies">All that the reader was given; those of a partition in the order in which they came.</param>
     /// <param name="offsets">What the group has committed at the end, for each partition of the load.</param>
-    public IReadOnlyList<Violation> Check(string reader, IReadOnlyList<FoundCopy> copies, IReadOnlyList<long> offsets) =>
-    [
-        .. CheckTransactions(reader, copies),
-        .. copies.GroupBy(copy => copy.Record.Partition)
-        .SelectMany(source => CheckSource(reader, source.Key, [.. source], source.Key < offsets.Count ? offsets[source.Key] : 0)),
-        .. offsets.Index().Where(entry => entry.Item > 0).ExceptBy(copies.Select(copy => copy.Record.Partition).Distinct(), entry => entry.Index)
-            .Select(
-                entry => new Violation(
-                    ViolationKind.Lost,
-                    entry.Index,
-                    TimeSpan.MaxValue,
-                    $"{reader} was given no copy of the {entry.Item} records whose offsets are committed")),
-        .. copies.GroupBy(copy => (copy.Partition, Source: copy.Record.Partition)).SelectMany(source => CheckOrder(reader, [.. source])),
-    ];
+    public IReadOnlyList<Violation> Check(string reader, IReadOnlyList<FoundCopy> copies, IReadOnlyList<long> offsets)
+    {
+        var violations = CheckTransactions(reader, copies).ToList();
+        var bySourcePartition = copies.ToLookup(copy => copy.Record.Partition);
+        foreach (var source in bySourcePartition)
+        {
+            var committed = source.Key < offsets.Count ? offsets[source.Key] : 0;
+            violations.AddRange(CheckSource(reader, source.Key, [.. source], committed));
+        }
+
+        foreach (var (partition, committed) in offsets.Index())
+        {
+            if (committed > 0 && !bySourcePartition.Contains(partition))
+            {
+                var text = $"{reader} was given no copy of the {committed} records whose offsets are committed";
+                violations.Add(new Violation(ViolationKind.Lost, partition, TimeSpan.MaxValue, text));
+            }
+        }
+
+        foreach (var source in copies.GroupBy(copy => (copy.Partition, Source: copy.Record.Partition)))
+        {
+            violations.AddRange(CheckOrder(reader, [.. source]));
+        }
+
+        return violations;
+    }
 
     /// <summary>Each is there as a whole or not at all, and as reported to its client.</summary>
     private IEnumerable<Violation> CheckTransactions(string reader, IReadOnlyList<FoundCopy> copies)
@@ -89,7 +104,8 @@ public sealed class TransactionLedger(Func<TimeSpan> clock)
             }
         }
 
-        if (seen.Where(pair => pair.Key >= committed).Select(pair => pair.Value).ToList() is { Count: > 0 } ahead)
+        var ahead = seen.Where(pair => pair.Key >= committed).Select(pair => pair.Value).ToList();
+        if (ahead.Count > 0)
         {
             yield return new(
                 ViolationKind.Torn, partition, AtOf(ahead[0].Record.Transaction),

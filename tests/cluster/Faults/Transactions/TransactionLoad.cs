@@ -80,7 +80,13 @@ public sealed class TransactionLoad : IDisposable
         do
         {
             before = offsets.Sum();
-            Wait.TryUntil(() => HasAll(offsets = OffsetsOf(client)) || _copying.IsFaulted, Timeout);
+            Wait.TryUntil(
+                () =>
+                {
+                    offsets = OffsetsOf(client);
+                    return HasAll(offsets) || _copying.IsFaulted;
+                },
+                Timeout);
         }
         while (!HasAll(offsets) && offsets.Sum() > before && !_copying.IsFaulted);
 
