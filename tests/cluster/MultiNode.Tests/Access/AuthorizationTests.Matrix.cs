@@ -169,17 +169,21 @@ public sealed partial class AuthorizationTests
         }
 
         var response = (await _broker.Dispatcher.DispatchAsync(context, request).AsTask().InTime())!;
-        response = response is FetchCompressedResponse packed ? Unpacked(packed) : response;
+        if (response is FetchCompressedResponse packed)
+        {
+            response = Unpacked(packed);
+        }
+
         return response switch
         {
             // There are no groups and transactions here that could be shown.
-            ListGroupsResponse or ListTransactionsResponse =>
-                context.Allows(Operation.Describe, response is ListGroupsResponse ? Resource.Group(Group) : Resource.TransactionalId(Secret))
-                ? Allowed
-                : Hidden,
+            ListGroupsResponse => GetVisibility(Resource.Group(Group)),
+            ListTransactionsResponse => GetVisibility(Resource.TransactionalId(Secret)),
             DescribeClusterResponse cluster => cluster.ClusterAuthorizedOperations == 0 ? Hidden : Allowed,
             _ => ErrorsIn(response).Where(Errors.Contains).Select(error => $"{error}").FirstOrDefault(Allowed),
         };
+
+        string GetVisibility(Resource resource) => context.Allows(Operation.Describe, resource) ? Allowed : Hidden;
     }
 
     private static IEnumerable<ErrorCode> ErrorsIn(object message) =>

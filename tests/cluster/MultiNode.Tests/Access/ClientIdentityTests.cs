@@ -12,7 +12,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Access;
 
-/// <summary>Clients are taken for who they are, from wherever they ask, and the audit keeps it.</summary>
+/// <summary>A client keeps its own principal, whichever address it connects from, and the audit records it.</summary>
 [Trait("Set", "Full")]
 public sealed class ClientIdentityTests : IDisposable
 {
@@ -94,15 +94,19 @@ public sealed class ClientIdentityTests : IDisposable
         _nodes.IssueFile("node.pem", "CN=renewed");
         using var certificate = _clients.Issue("CN=alice");
         await Wait.UntilAsync(
-            () => Ask("SHOW STREAMS;") is (HttpStatusCode.OK, "CN=renewed"), () => "SQL has started, and shows the new certificate");
+            () => ExecuteStatement("SHOW STREAMS;") is (HttpStatusCode.OK, "CN=renewed"), () => "SQL has started, and shows the new certificate");
         // SQL asks the connectors' service for them, and has not before.
-        Assert.Equal(HttpStatusCode.OK, Ask("SHOW CONNECTORS;").Status);
+        Assert.Equal(HttpStatusCode.OK, ExecuteStatement("SHOW CONNECTORS;").Status);
 
-        (HttpStatusCode Status, string? Served) Ask(string statement)
+        (HttpStatusCode Status, string? Served) ExecuteStatement(string statement)
         {
             string? served = null;
             using var handler = new SocketsHttpHandler();
-            handler.SslOptions.RemoteCertificateValidationCallback = (_, shown, _, _) => (served = shown?.Subject) is not null;
+            handler.SslOptions.RemoteCertificateValidationCallback = (_, serverCertificate, _, _) =>
+            {
+                served = serverCertificate?.Subject;
+                return served is not null;
+            };
             handler.SslOptions.ClientCertificates = [certificate];
             using var http = new HttpClient(handler) { Timeout = Wait.Timeout };
             using var request = new HttpRequestMessage(HttpMethod.Post, new Uri(node.AddressOf(SqlModule.Port)!, "/ksql"))
