@@ -284,21 +284,28 @@ public sealed partial class HttpAuthorizationTests
             {"ksql":"CREATE STREAM orders (v INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON'); CREATE STREAM dropped (v INT) WITH (KAFKA_TOPIC='dropped', VALUE_FORMAT='JSON', PARTITIONS=1);"}
             """], Administrator));
 
-        // Those that may do nothing come first: later ones delete what there is.
+        // Users without rights come first, because the later users delete the resources.
         var found = rows.ToDictionary(row => row, _ => new List<string>());
         foreach (var userOf in new Func<string, string?>[] { _ => null, _ => Nothing, Without, With, _ => Administrator })
         {
             foreach (var row in rows)
             {
                 var user = userOf(row[1]);
-                found[row].Add(user is not null && user != Nothing && user != Administrator && !row[1].Contains(' ')
-                    ? ""
-                    : await RequestAsync(row, user) switch
-                    {
-                        HttpStatusCode.Unauthorized => "unknown",
-                        HttpStatusCode.Forbidden => "refused",
-                        _ => "answered",
-                    });
+                var isUserOfRow = user is not (null or Nothing or Administrator);
+                if (isUserOfRow && !row[1].Contains(' '))
+                {
+                    // The row names no right, so this user does not exist.
+                    found[row].Add("");
+                    continue;
+                }
+
+                var status = await RequestAsync(row, user);
+                found[row].Add(status switch
+                {
+                    HttpStatusCode.Unauthorized => "unknown",
+                    HttpStatusCode.Forbidden => "refused",
+                    _ => "answered",
+                });
             }
         }
 
@@ -327,11 +334,13 @@ public sealed partial class HttpAuthorizationTests
             request.Headers.Authorization = user is null
                 ? null
                 : new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes($"{user}:secret")));
-            var type = parts[0] != "rest" || path.StartsWith("/v3", StringComparison.Ordinal)
-                ? "application/json"
-                : path.StartsWith("/topics", StringComparison.Ordinal)
-                ? "application/vnd.kafka.binary.v2+json"
-                : "application/vnd.kafka.v2+json";
+            var type = "application/json";
+            if (parts[0] == "rest" && !path.StartsWith("/v3", StringComparison.Ordinal))
+            {
+                var isTopicPath = path.StartsWith("/topics", StringComparison.Ordinal);
+                type = isTopicPath ? "application/vnd.kafka.binary.v2+json" : "application/vnd.kafka.v2+json";
+            }
+
             request.Content = row is [_, _, .., not ['?', ..]] ? new StringContent(row[^1], Encoding.UTF8, type) : null;
             using var response = await http.SendAsync(request);
             // Records have errors of their own.

@@ -56,9 +56,13 @@ public sealed class HttpLoginTests
         await Task.WhenAll(
             rows.Select((_, row) => $"user-{row}").Concat(["admin", "nothing"])
                 .Select(user => client.Admin.SetScramPasswordAsync(user, $"{user}'s secret")));
-        await client.Admin.CreateAclsAsync(rows.Select((row, index) => new AclRule(
-            row[5] == "Cluster" ? AclResourceType.Cluster : AclResourceType.Topic, row[5] == "Cluster" ? "kafka-cluster" : row[5].Split(' ')[1],
-            $"User:user-{index}", Enum.Parse<AclOperation>(row[4]))));
+        await client.Admin.CreateAclsAsync(rows.Select((row, index) =>
+        {
+            var isCluster = row[5] == "Cluster";
+            var type = isCluster ? AclResourceType.Cluster : AclResourceType.Topic;
+            var name = isCluster ? "kafka-cluster" : row[5].Split(' ')[1];
+            return new AclRule(type, name, $"User:user-{index}", Enum.Parse<AclOperation>(row[4]));
+        }));
 
         var found = new List<string>();
         var wanted = new List<string>();
@@ -88,7 +92,7 @@ public sealed class HttpLoginTests
 
         Assert.Equal(wanted, found);
 
-        // Who may look at connectors, and not change them, is not shown their passwords.
+        // A user that may describe connectors but not alter them does not see their passwords.
         const string stopped = """{"name":"copy","initial_state":"STOPPED","config":{"connector.class":"FileStreamSink","topics":"orders","file":"copy.txt","archive.password":"geheim"}}""";
         Assert.Equal(HttpStatusCode.Created, Status(node, http, ["connect", "POST", "/connectors", stopped], "admin:admin's secret"));
         foreach (var path in new[] { "/connectors/copy", "/connectors/copy/config", "/connectors?expand=info" })
@@ -200,9 +204,12 @@ public sealed class HttpLoginTests
         request.Headers.Authorization = login is null
             ? null
             : new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(login)));
-        request.Content = row[3].Length == 0
-            ? null
-            : new StringContent(row[3], Encoding.UTF8, row[0] == "rest" ? "application/vnd.kafka.binary.v2+json" : "application/json");
+        if (row[3].Length > 0)
+        {
+            var type = row[0] == "rest" ? "application/vnd.kafka.binary.v2+json" : "application/json";
+            request.Content = new StringContent(row[3], Encoding.UTF8, type);
+        }
+
         return request;
     }
 }

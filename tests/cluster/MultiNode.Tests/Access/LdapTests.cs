@@ -145,14 +145,14 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
         await Wait.UntilAsync(() => Status("alice:alice-päss") == HttpStatusCode.OK, () => "the proxy serves alice");
         Assert.Equal(HttpStatusCode.Forbidden, Status("bob:bob-päss"));
         Assert.Equal((HttpStatusCode.Unauthorized, HttpStatusCode.OK), (Status("admin:admin-päss"), Status("admin:of the cluster")));
-        Assert.Contains("allow Group:sales read", Assert.Single((await WhyAsync("alice")).Checks).Reason, StringComparison.Ordinal);
-        Assert.Contains("deny Group:guests all", (await WhyAsync("bob")).Checks[0].Reason, StringComparison.Ordinal);
+        Assert.Contains("allow Group:sales read", Assert.Single((await ExplainAccessAsync("alice")).Checks).Reason, StringComparison.Ordinal);
+        Assert.Contains("deny Group:guests all", (await ExplainAccessAsync("bob")).Checks[0].Reason, StringComparison.Ordinal);
 
         own.Stop();
         await UntilAsync(alice, false);
         Assert.False(await SeesAsync(bob));
         Assert.Equal(HttpStatusCode.OK, Status("admin:of the cluster"));
-        var away = await WhyAsync("alice");
+        var away = await ExplainAccessAsync("alice");
         Assert.Equal((false, 0), (away.IsAllowed, away.Fixes.Count));
         Assert.Contains(away.Notes, note => note.Contains("cannot read its directory", StringComparison.Ordinal));
 
@@ -169,7 +169,7 @@ public sealed class LdapTests(OpenLdap ldap) : IClassFixture<OpenLdap>, IDisposa
         static Task UntilAsync(MilenaClient client, bool sees) =>
             Wait.UntilAsync(async () => await SeesAsync(client) == sees, () => $"seeing the topic is {sees}");
 
-        Task<AccessResult> WhyAsync(string user) => AccessExplainer.RequestAsync(admin.Admin, new AccessQuery(user, Produces: false, "orders"));
+        Task<AccessResult> ExplainAccessAsync(string user) => AccessExplainer.RequestAsync(admin.Admin, new AccessQuery(user, Produces: false, "orders"));
 
         HttpStatusCode Status(string login) => StatusOf(http, new Uri(node.AddressOf(RestModule.Port)!, "/topics/orders/partitions"), login);
     }

@@ -90,7 +90,7 @@ public sealed class QuotaTests : IDisposable
         return (client, (TResponse?)response);
     }
 
-    /// <summary>Takes records without a word.</summary>
+    /// <summary>Accepts records and sends no response.</summary>
     private sealed class Silent() : ApiHandler<ProduceRequest>(ApiKey.Produce, new(3, 12), [])
     {
         protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ProduceRequest request) =>

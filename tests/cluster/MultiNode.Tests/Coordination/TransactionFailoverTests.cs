@@ -36,9 +36,9 @@ public sealed class TransactionFailoverTests
         var writing = Task.Run(() => WriteUntil(cluster, committed, stopping.Token));
         foreach (var id in (int[])[1, 2, 3])
         {
-            await MoreAsync();
+            await WaitForMoreCommitsAsync();
             await cluster[id].KillAsync();
-            await MoreAsync();
+            await WaitForMoreCommitsAsync();
             await StartAgainAsync(cluster, id);
         }
 
@@ -49,7 +49,7 @@ public sealed class TransactionFailoverTests
         Assert.Equal(read[0].Count, read[0].Distinct().Count());
         Assert.Empty(committed.Except(read[0]));
 
-        async Task MoreAsync()
+        async Task WaitForMoreCommitsAsync()
         {
             await await Task.WhenAny(writing, committed.WhenCountAsync(committed.Count + 5));
             Assert.False(writing.IsCompleted);

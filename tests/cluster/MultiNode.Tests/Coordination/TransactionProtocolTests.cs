@@ -51,7 +51,7 @@ public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : ICl
         var producer = await InitiateAsync();
         Assert.Equal(ErrorCode.None, Produce(producer, topic, version: 12, sequence: 0));
         var leader = LeaderOf(topic);
-        Assert.Equal(0, Open().CurrentTxnStartOffset);
+        Assert.Equal(0, DescribeActiveProducer().CurrentTxnStartOffset);
         var listed = nodes.Cluster.Ask<ListTransactionsResponse>(producer.Coordinator, ApiKey.ListTransactions, 2, new ListTransactionsRequest
         {
             StateFilters = ["Ongoing", "Lost"],
@@ -66,9 +66,9 @@ public sealed class TransactionProtocolTests(TransactionTests.Nodes nodes) : ICl
             Markers = [new() { ProducerId = producer.Id, ProducerEpoch = producer.Epoch, Topics = [new() { Name = topic, PartitionIndexes = [0] }] }],
         });
         Assert.Equal(ErrorCode.None, written.Markers[0].Topics[0].Partitions[0].ErrorCode);
-        Assert.Equal(-1, Open().CurrentTxnStartOffset);
+        Assert.Equal(-1, DescribeActiveProducer().CurrentTxnStartOffset);
 
-        DescribeProducersResponse.ProducerState Open() => nodes.Cluster.Ask<DescribeProducersResponse>(
+        DescribeProducersResponse.ProducerState DescribeActiveProducer() => nodes.Cluster.Ask<DescribeProducersResponse>(
             leader, ApiKey.DescribeProducers, 0,
             new DescribeProducersRequest
             {

@@ -51,8 +51,11 @@ public sealed class TransactionTests(TransactionTests.Nodes nodes) : IClassFixtu
             while (partitions > 0)
             {
                 var result = consumer.Consume(Wait.Timeout) ?? throw new TimeoutException($"{topic} is not read to its end.");
-                partitions -= result.IsPartitionEOF ? 1 : 0;
-                if (!result.IsPartitionEOF)
+                if (result.IsPartitionEOF)
+                {
+                    partitions--;
+                }
+                else
                 {
                     values.Add(result.Message.Value);
                 }

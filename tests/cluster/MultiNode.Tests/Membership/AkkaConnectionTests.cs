@@ -33,7 +33,7 @@ public sealed class AkkaConnectionTests
             using var busy = new CancellationTokenSource(BusyTime);
             var spinning = Enumerable.Range(0, 2 * Environment.ProcessorCount)
                 .Select(_ => Task.Factory.StartNew(() => Spin(busy.Token), TaskCreationOptions.LongRunning)).ToList();
-            // The one of each pair asks the other at the same time.
+            // Both systems of each pair connect to each other at the same time.
             var heard = await Task.WhenAll(systems.Select((system, index) => Task.Run(() => HearsAsync(system, addresses[index ^ 1]))));
             await Task.WhenAll(spinning);
             Assert.DoesNotContain(false, heard);
@@ -44,7 +44,7 @@ public sealed class AkkaConnectionTests
         }
     }
 
-    /// <summary>A node's own, but for an attempt to connect that the busy machine makes come to nothing.</summary>
+    /// <summary>A node's settings, with a connection timeout that a busy machine exceeds.</summary>
     private static Config Settings() => QuietSystem.With("""
         akka {
           actor.provider = remote

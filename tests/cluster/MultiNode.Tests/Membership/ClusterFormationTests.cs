@@ -55,7 +55,7 @@ public sealed class ClusterFormationTests
                     Wait.Until(
                         () =>
                         {
-                            // Who has not heard yet that node 3 has joined takes no notice.
+                            // Node 1 ignores this until it knows that node 3 has joined.
                             Cluster.Get(cluster[1].System).Down(address);
                             return DeadBrokers.IsRejectedAsync(address, TimeProvider.System).Result;
                         },
@@ -127,7 +127,7 @@ public sealed class ClusterFormationTests
         var others = new[] { 1, 2, 3 }.Where(id => cluster.ClusterPortOf(id) != oldest.Address.Port).ToList();
         var mute = others[0];
         var restarted = others[1];
-        // It responds nobody whom it does not know.
+        // The replicator does not respond to members that it does not know.
         var forgets = new ClusterEvent.MemberRemoved(oldest.Copy(MemberStatus.Down).Copy(MemberStatus.Removed), MemberStatus.Down);
         cluster[mute].System.ActorSelection("/system/sharding/replicator").Tell(forgets);
         await cluster.StopAsync(restarted);

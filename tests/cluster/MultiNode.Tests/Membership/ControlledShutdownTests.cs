@@ -69,7 +69,7 @@ public sealed class ControlledShutdownTests() : TestKit(QuietSystem.LongTimeouts
 
     private void Apply(IMessage record) => _metadata.Apply([record], _metadata.Current.Offset + 1, epoch: 1, isSnapshot: false);
 
-    /// <summary>Registers brokers, and leads nobody.</summary>
+    /// <summary>Registers brokers, and fails all other requests as if there were no quorum.</summary>
     private sealed class Registry : ReceiveActor
     {
         public Registry(ControlledShutdownTests test) => Receive<ControllerActor.Decide>(asked =>

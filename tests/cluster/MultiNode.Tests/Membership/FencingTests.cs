@@ -43,7 +43,8 @@ public sealed class FencingTests
         public ThrowingController(TaskCompletionSource askedAgain) => Receive<ControllerActor.Decide>(decide =>
         {
             decide.Reply.SetException(new KeyNotFoundException("a bug"));
-            if (++_asked > 1)
+            _asked++;
+            if (_asked > 1)
             {
                 askedAgain.TrySetResult();
             }

@@ -128,7 +128,7 @@ public sealed class QuorumGrowthTests
             () => !cluster.VotersSeenBy(1).ContainsKey(3) || cluster.RemoveVoter(askedAt: 1, 3) == ErrorCode.None, () => "3 does not vote any more");
         await cluster.StopAsync(3);
         await cluster.StartAsync(3);
-        // Two voters, and would 3 take part by itself, it would be before the one that comes only now.
+        // There are two voters. If node 3 rejoined the quorum by itself, it would do so before node 4.
         await cluster.StartAsync(4);
         await Wait.UntilAsync(() => cluster.VotersSeenBy(1).Count == 3, () => "another node votes in its place");
         Assert.Equal([1, 2, 4], cluster.VotersSeenBy(1).Keys.Order());

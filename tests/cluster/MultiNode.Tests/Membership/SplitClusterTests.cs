@@ -32,8 +32,8 @@ public sealed class SplitClusterTests : IAsyncLifetime
     public async Task DisposeAsync() => await Task.WhenAll(_leader.Terminate(), _follower.Terminate(), _third.Terminate());
 
     /// <remarks>
-    /// It asked one to be taken into his cluster, and made its own before it was, as where who leads the quorum changes several times while all nodes
-    /// start.
+    /// The node asks to join another cluster, and forms its own before it is admitted. This happens when the quorum's
+    /// leader changes several times while all nodes start.
     /// </remarks>
     [Fact]
     public async Task A_node_that_is_in_two_clusters_starts_again()
@@ -154,7 +154,7 @@ public sealed class SplitClusterTests : IAsyncLifetime
             .Quarantine(Cluster.Get(_follower).SelfAddress, AddressUidExtension.Uid(_follower));
 
     /// <summary>
-    /// The follower's node sees the quorum like that, and others registered with their addresses. Where it is registered itself, it is shut out.
+    /// Gives the follower this quorum status and these registered brokers. If it is among them, it is fenced.
     /// </summary>
     private void Watch(QuorumStatus status, params (int Id, ActorSystem System)[] others)
     {
@@ -197,7 +197,8 @@ public sealed class SplitClusterTests : IAsyncLifetime
 
         public DropsEveryFourth(IActorRef target) => ReceiveAny(message =>
         {
-            if (++_received % 4 != 0)
+            _received++;
+            if (_received % 4 != 0)
             {
                 target.Forward(message);
             }

@@ -32,7 +32,7 @@ public sealed class DashboardMetricsTests
         cluster.CreateTopic(1, "boards", replicationFactor: 1);
         Dictionary<string, double> page = [];
 
-        // The first fetch waits in vain. The second has its response at once, and that respond waits behind the first.
+        // The first fetch waits for records that never come. The response to the second is queued behind it.
         // A busy machine may use up the wait before it begins, so the pair is repeated until the times show.
         using (var wire = new WireClient("127.0.0.1", node.Bound[0].Port))
         {

@@ -14,7 +14,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Monitoring;
 
-/// <summary>What those who run nodes ask them.</summary>
+/// <summary>The health, drain and decommission endpoints of a node.</summary>
 [Trait("Set", "Full")]
 public sealed class HealthEndpointTests
 {

@@ -4,7 +4,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Partitions;
 
-/// <summary>Who may lead a partition that asks for two in sync, when both of its brokers were away (KIP-966).</summary>
+/// <summary>Which replica may lead with min.insync.replicas=2, after both brokers were down (KIP-966).</summary>
 [Trait("Set", "Full")]
 public sealed class EligibleLeaderTests
 {

@@ -7,8 +7,8 @@ namespace Milena.MultiNode.Tests.Partitions;
 public sealed class NewPartitionTests
 {
     /// <summary>
-    /// Followers wait for a minute at a leader that has nothing new: whoever followed a new partition only afterwards would be too late for its first
-    /// record.
+    /// A follower's fetch waits for a minute at an idle leader. A follower that added a new partition only to its next
+    /// fetch would be too late for the first record.
     /// </summary>
     private static readonly string[] LongFollowerWaits =
         ["--set", "replica.fetch.wait.max.ms=60000", "--set", "replica.socket.timeout.ms=90000", "--set", "replica.lag.time.max.ms=100000"];

@@ -219,6 +219,8 @@ public sealed class ClusterPluginTests : IAsyncLifetime
     private async Task StartAsync(int id, string? key = Key, bool hasFeed = false)
     {
         var users = string.Join(' ', new[] { Installer, "sam", "ivy" }.Select(user => $"user_{user}=\"secret\""));
+        var installers = key is null ? "" : $"User:{Installer};User:ivy";
+        var feeds = hasFeed ? _feed.FullName : "";
         string[] settings =
         [
             "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
@@ -226,8 +228,8 @@ public sealed class ClusterPluginTests : IAsyncLifetime
             "milena.http.authentication=basic",
             $"sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required {users};",
             $"milena.connect.hub.secret.key={key}",
-            $"milena.connect.hub.installers={(key is null ? "" : $"User:{Installer};User:ivy")}",
-            $"milena.connect.hub.feeds={(hasFeed ? _feed.FullName : "")}",
+            $"milena.connect.hub.installers={installers}",
+            $"milena.connect.hub.feeds={feeds}",
         ];
         await _cluster.StartAsync(id, more: ["--connect-listen", "127.0.0.1:0", .. settings.SelectMany(setting => new[] { "--set", setting })]);
     }
@@ -250,8 +252,11 @@ public sealed class ClusterPluginTests : IAsyncLifetime
     {
         (HttpStatusCode Status, string Body) last = (default, "");
         await Wait.UntilAsync(
-            async () => (last = await RequestAsync(node, "GET", "connector-packages")).Status == HttpStatusCode.OK
-                && condition(PluginPackages.Of(JsonNode.Parse(last.Body))),
+            async () =>
+            {
+                last = await RequestAsync(node, "GET", "connector-packages");
+                return last.Status == HttpStatusCode.OK && condition(PluginPackages.Of(JsonNode.Parse(last.Body)));
+            },
             () => $"node {node} has the expected packages; it says {last.Body}");
         return PluginPackages.Of(JsonNode.Parse(last.Body));
     }

@@ -262,8 +262,8 @@ public sealed class MirroredServiceTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
-        (_source, _own) = (
-            await InProcessCluster.StartedAsync(NodeModules.All, 1, Services), await InProcessCluster.StartedAsync(NodeModules.All, 1, Services));
+        _source = await InProcessCluster.StartedAsync(NodeModules.All, 1, Services);
+        _own = await InProcessCluster.StartedAsync(NodeModules.All, 1, Services);
         _client = MilenaClient.Connect(_own.BootstrapServers);
     }
 
@@ -288,7 +288,11 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     {
         string[] found = [];
         await Wait.UntilAsync(
-            async () => (found = File.Exists(file) ? await File.ReadAllLinesAsync(file) : []).SequenceEqual(lines),
+            async () =>
+            {
+                found = File.Exists(file) ? await File.ReadAllLinesAsync(file) : [];
+                return found.SequenceEqual(lines);
+            },
             () => $"{file} has {string.Join(", ", found)}");
     }
 
@@ -331,7 +335,9 @@ public sealed class MirroredServiceTests : IAsyncLifetime
     private async Task StartAsync(string topics, params (string Name, string Value)[] more)
     {
         var settings = more.ToDictionary();
-        (settings["bootstrap.servers"], settings["topics"], settings["switch.quiet.ms"]) = (_source.BootstrapServers, topics, "1");
+        settings["bootstrap.servers"] = _source.BootstrapServers;
+        settings["topics"] = topics;
+        settings["switch.quiet.ms"] = "1";
         var chosen = await _client.Admin.StartMirrorAsync(Mirror, settings);
         await Wait.UntilAsync(
             async () => (await _client.Admin.DescribeMirrorsAsync(Mirror))[0].Topics.Count == chosen.Count, () => topics);

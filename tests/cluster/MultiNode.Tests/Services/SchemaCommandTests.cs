@@ -7,7 +7,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.MultiNode.Tests.Services;
 
-/// <summary>What builds ask the program <c>milena</c>.</summary>
+/// <summary>The <c>milena schema</c> commands, as build pipelines use them.</summary>
 public sealed class SchemaCommandTests(SchemaCommandTests.Registry registry) : IClassFixture<SchemaCommandTests.Registry>, IDisposable
 {
     private const string User = """{"type":"record","name":"User","fields":[{"name":"id","type":"int"}]}""";

@@ -72,7 +72,8 @@ public sealed class SqlRestartTests
                 async () =>
                 {
                     using var response = await PostAsync("/query", "SELECT * FROM counts;");
-                    return (rows = await response.Content.ReadAsStringAsync()).Contains($"""["RED",{count}]""", StringComparison.Ordinal);
+                    rows = await response.Content.ReadAsStringAsync();
+                    return rows.Contains($"""["RED",{count}]""", StringComparison.Ordinal);
                 },
                 () => $"RED is counted {count} times: {rows}");
         }

@@ -130,7 +130,7 @@ public sealed class ServerPropertiesTests : IDisposable
         Assert.Equal(3, Load(Encoding.UTF8.GetBytes($"{text}\nmilena.join=one:4053,two:4053,three:4053")).Join.Count);
     }
 
-    /// <remarks>As whoever moves the compose file of three of Kafka's containers here.</remarks>
+    /// <remarks>As in a compose file that was written for three Kafka containers.</remarks>
     [Fact]
     public void Nor_do_the_variables_of_three_nodes() =>
         Assert.Contains("--join", Assert.Throws<StartupException>(() => NodeConfiguration.Load(

@@ -143,7 +143,12 @@ public sealed class ServiceListTests
         {
             var call = $"{phase} {Name}";
             Calls.Add(call);
-            return call == Fails ? Task.FromException(Failure) : call == Hangs ? new TaskCompletionSource().Task : Task.CompletedTask;
+            if (call == Fails)
+            {
+                return Task.FromException(Failure);
+            }
+
+            return call == Hangs ? new TaskCompletionSource().Task : Task.CompletedTask;
         }
     }
 }

@@ -20,7 +20,7 @@ public sealed class StartupErrorTests
         string[] two = [$"127.0.0.1:{cluster.ClusterPortOf(1)}", $"127.0.0.1:{cluster.ClusterPortOf(2)}"];
         var misled = cluster.StartAsync(1, join: string.Join(',', two));
         var other = cluster.StartAsync(2);
-        // Whoever hears of the other first ends; the one that is left goes on waiting.
+        // The node that first hears from the other one ends. The other one keeps waiting.
         var rejected = await Assert.ThrowsAsync<StartupException>(async () => await await Task.WhenAny(misled, other));
         Assert.Contains("Write the same list at every node", rejected.Message);
         Assert.Contains(string.Join(',', two.Order(StringComparer.Ordinal)), rejected.Message);
@@ -163,7 +163,7 @@ public sealed class StartupErrorTests
             var (exitCode, error) = NodeProcess.RunToFailure(
                 "start", "--data", data.FullName, "--listen", "127.0.0.1:0", "--cluster-listen", "127.0.0.1:0", "--quorum-listen", "127.0.0.1:0",
                 option, address);
-            // An address that others could reach is named before it turns out that it cannot be had.
+            // The warning about a public address is printed before the bind fails.
             error = string.Concat(
                 error.Split('\n').Where(line => line.Length > 0 && !line.Contains("OPEN TO EVERYBODY", StringComparison.Ordinal))
                     .Select(line => $"{line}\n"));

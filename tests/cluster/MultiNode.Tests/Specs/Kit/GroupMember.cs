@@ -23,7 +23,9 @@ public sealed class GroupMember : IAsyncDisposable
 
     internal GroupMember(MilenaClient client, Func<TestProbe> createProbe, CancellationToken aborted)
     {
-        (_assignments, _records, _stopping) = (createProbe(), createProbe(), CancellationTokenSource.CreateLinkedTokenSource(aborted));
+        _assignments = createProbe();
+        _records = createProbe();
+        _stopping = CancellationTokenSource.CreateLinkedTokenSource(aborted);
         // An eager assignor: the member gives up its partitions before it joins again, so it can keep a rebalance open.
         _consumer = client.CreateConsumer<string, int>(Group, new ConsumerOptions
         {

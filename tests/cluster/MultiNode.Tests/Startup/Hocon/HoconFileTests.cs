@@ -135,7 +135,14 @@ public sealed class HoconFileTests
 
     private static IEnumerable<KeyValuePair<string, string>> ReadWithAkka(string text) => LeavesOf(ConfigurationFactory.ParseString(text).Root, "");
 
-    private static IEnumerable<KeyValuePair<string, string>> LeavesOf(HoconValue value, string key) => value.IsObject()
-        ? value.GetObject().Items.SelectMany(item => LeavesOf(item.Value, $"{key}.{item.Key}"))
-        : [new(key[1..], value.IsArray() ? string.Join(',', value.GetStringList()) : value.GetString() ?? "")];
+    private static IEnumerable<KeyValuePair<string, string>> LeavesOf(HoconValue value, string key)
+    {
+        if (value.IsObject())
+        {
+            return value.GetObject().Items.SelectMany(item => LeavesOf(item.Value, $"{key}.{item.Key}"));
+        }
+
+        var text = value.IsArray() ? string.Join(',', value.GetStringList()) : value.GetString() ?? "";
+        return [new(key[1..], text)];
+    }
 }

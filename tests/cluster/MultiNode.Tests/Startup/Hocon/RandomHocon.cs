@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Milena.MultiNode.Tests.Startup.Hocon;
 
-/// <summary>Makes files in HOCON, and slips in them.</summary>
+/// <summary>Generates HOCON files, and typos in them.</summary>
 internal sealed class RandomHocon(int seed)
 {
     private static readonly string[] Slips = ["{", "}", "[", "]", "\"", "\"\"\"", "=", ":", ",", ".", "$", "\\", "#", "/", " ", "\n", "\r", "x"];
@@ -60,12 +60,22 @@ internal sealed class RandomHocon(int seed)
         var path = isBlock ? Pick("a", "b", "c", "a.b") : Pick("A", "B", "a.A", "b.A");
         var first = root ?? path[0];
         var other = (char)_random.Next(Math.Max(first + 1, 'a'), 'e');
-        var value = isBlock ? $"{(extends ? "" : Pick("", $"${{?{other}}} "))}{{ {Tangled(first, depth + 1)} }}" : _random.Next(4) switch
+        string value;
+        if (isBlock)
         {
-            0 => Pick("${P}", "${?P}", "${?P}", "${?P} x", "${?P} [3]", "[${?P}]").Replace("P", $"{other}.A"),
-            1 when extends && depth == 0 => $"${{?{path}}}{Pick("x", "[4]")}",
-            _ => Pick("1", "x y", "null", "\"null\"", "[1, 2]", "[1] [2]", "\"\"\"q\"\"\"\""),
-        };
+            var substitution = extends ? "" : Pick("", $"${{?{other}}} ");
+            value = $"{substitution}{{ {Tangled(first, depth + 1)} }}";
+        }
+        else
+        {
+            value = _random.Next(4) switch
+            {
+                0 => Pick("${P}", "${?P}", "${?P}", "${?P} x", "${?P} [3]", "[${?P}]").Replace("P", $"{other}.A"),
+                1 when extends && depth == 0 => $"${{?{path}}}{Pick("x", "[4]")}",
+                _ => Pick("1", "x y", "null", "\"null\"", "[1, 2]", "[1] [2]", "\"\"\"q\"\"\"\""),
+            };
+        }
+
         var appends = extends && value[0] is not ('$' or '{') && _random.Next(4) == 0;
         return $"{path} {(appends ? "+=" : Pick("=", ":"))} {value}{Pick("\n", ",")}";
     }));
