@@ -14,7 +14,7 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
 
     public TestDatabase Database => database;
 
-    /// <summary>They count from the next start.</summary>
+    /// <summary>Changes take effect at the next start.</summary>
     public Dictionary<string, string?> Settings { get; } = [];
 
     public IReadOnlyDictionary<string, object?>? Offset { get; set; }
@@ -32,9 +32,17 @@ internal abstract class Capture(TestDatabase database) : ISourceTaskContext, ICo
     public ValueTask<IReadOnlyDictionary<string, object?>?> FindOffsetAsync(
         IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) => new(Offset);
 
-    public void Tell(string subject, string? sentence) => (Notes[subject], Failures[subject]) = (sentence, null);
+    public void Tell(string subject, string? sentence)
+    {
+        Notes[subject] = sentence;
+        Failures[subject] = null;
+    }
 
-    public void TellTrouble(string subject, string? sentence) => (Notes[subject], Failures[subject]) = (sentence, sentence);
+    public void TellTrouble(string subject, string? sentence)
+    {
+        Notes[subject] = sentence;
+        Failures[subject] = sentence;
+    }
 
     public void RequestNewTasks()
     {

@@ -18,14 +18,13 @@ internal sealed class FeedInTest : IAsyncDisposable
     private FeedInTest(string folder, string? login)
     {
         _login = login;
-        _packages =
-        [
-            .. Directory.GetFiles(folder, "*.nupkg").Select(file => (Path.GetFileNameWithoutExtension(file), file)).Select(
-                entry => (
-                    entry.Item1[..entry.Item1.IndexOf(".1", StringComparison.Ordinal)],
-                    entry.Item1[(entry.Item1.IndexOf(".1", StringComparison.Ordinal) + 1)..],
-                    entry.file))
-        ];
+        _packages = [];
+        foreach (var file in Directory.GetFiles(folder, "*.nupkg"))
+        {
+            var name = Path.GetFileNameWithoutExtension(file);
+            var dotBeforeVersion = name.IndexOf(".1", StringComparison.Ordinal);
+            _packages.Add((name[..dotBeforeVersion], name[(dotBeforeVersion + 1)..], file));
+        }
     }
 
     public string Address => $"{Root}index.json";

@@ -49,7 +49,7 @@ public sealed class BrokerFailureTests
         Assert.Matches("cannot read its topics: .*connect-configs", response.Body.GetProperty("message").GetString());
     }
 
-    /// <remarks>Its user wants bad records passed over. These are good ones.</remarks>
+    /// <remarks><c>errors.tolerance=all</c> may skip only bad records, and these are good.</remarks>
     [SkippableFact]
     public async Task Nothing_is_passed_over_while_the_broker_is_away_for_long()
     {

@@ -89,7 +89,11 @@ public class ConnectInTest : IAsyncLifetime, IAsyncDisposable
     public async Task CrashBrokerAsync(string? logged = null)
     {
         await _broker.KillAsync();
-        await (logged is null ? Task.CompletedTask : WhenLoggedAsync(logged));
+        if (logged is not null)
+        {
+            await WhenLoggedAsync(logged);
+        }
+
         await _broker.RestartAsync();
     }
 

@@ -102,11 +102,17 @@ public sealed class DroppedRecordTests(ConnectInTest connect) : IClassFixture<Co
         KeepingSink.StoredOffsets["twice"] = 0;
         KeepingSink.Hooks["twice"] = (context, records) =>
         {
-            if (records.Count > 0 && ++puts == 1)
+            if (records.Count == 0)
+            {
+                return ValueTask.CompletedTask;
+            }
+
+            puts++;
+            if (puts == 1)
             {
                 context.Seek(new SinkPartition("twice", 0), 0);
             }
-            else if (records.Count > 0)
+            else
             {
                 // A drop of its own shows in the status that the sink has passed the gap again.
                 context.ReportDropped("the end", "It came twice.");

@@ -211,11 +211,12 @@ public sealed class SinkTaskTests(ConnectInTest connect) : IClassFixture<Connect
     [Fact]
     public async Task A_sink_that_could_not_write_what_it_kept_gets_it_again()
     {
-        var failures = 0;
+        var hasFailed = false;
         KeepingSink.FlushHooks["flush-sink"] = () =>
         {
-            if (KeepingSink.RecordsOf("flush-sink").Count > 0 && failures++ == 0)
+            if (KeepingSink.RecordsOf("flush-sink").Count > 0 && !hasFailed)
             {
+                hasFailed = true;
                 throw new RetriableException("The disk is full.");
             }
         };

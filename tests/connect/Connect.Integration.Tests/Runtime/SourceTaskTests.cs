@@ -96,8 +96,13 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
 
         var status = await connect.WhenStatusAsync(
             "half",
-            status => status.GetProperty("tasks") is var tasks && tasks.GetArrayLength() == 2 && ConnectInTest.StateOf(tasks[1]) == "FAILED"
-                && ConnectInTest.StateOf(status.GetProperty("connector")) == "RUNNING");
+            status =>
+            {
+                var tasks = status.GetProperty("tasks");
+                return tasks.GetArrayLength() == 2
+                    && ConnectInTest.StateOf(tasks[1]) == "FAILED"
+                    && ConnectInTest.StateOf(status.GetProperty("connector")) == "RUNNING";
+            });
 
         Assert.Contains("The second one is broken.", status.GetProperty("tasks")[1].GetProperty("trace").GetString(), StringComparison.Ordinal);
         Assert.All(await connect.ReadAsync("half", 5), record => Assert.Equal("\"half-0\"", record.Key));
@@ -172,7 +177,11 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
         await connect.CreateAsync("bad", settings);
         var status = await connect.WhenStatusAsync(
             "bad",
-            status => status.GetProperty("tasks") is var tasks && tasks.GetArrayLength() == 1 && ConnectInTest.StateOf(tasks[0]) == "FAILED");
+            status =>
+            {
+                var tasks = status.GetProperty("tasks");
+                return tasks.GetArrayLength() == 1 && ConnectInTest.StateOf(tasks[0]) == "FAILED";
+            });
         Assert.Contains("3 is refused.", status.GetProperty("tasks")[0].GetProperty("trace").GetString(), StringComparison.Ordinal);
 
         await connect.DoAsync("PATCH", "/connectors/bad/config", """{"errors.tolerance":"all"}""");
@@ -253,7 +262,14 @@ public sealed class SourceTaskTests(ConnectInTest connect) : IClassFixture<Conne
     {
         var sums = new ConcurrentDictionary<string, long>();
         var measured = new TestSignal();
-        using var listener = new MeterListener { InstrumentPublished = (instrument, listener) => { if (instrument.Meter.Name == ConnectMetrics.Name) listener.EnableMeasurementEvents(instrument); } };
+        using var listener = new MeterListener();
+        listener.InstrumentPublished = (instrument, _) =>
+        {
+            if (instrument.Meter.Name == ConnectMetrics.Name)
+            {
+                listener.EnableMeasurementEvents(instrument);
+            }
+        };
         listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) =>
         {
             if (tags.ToArray().Any(tag => tag is { Key: "connector", Value: "measured" }))

@@ -39,8 +39,11 @@ public sealed class StalledTaskTests(ConnectInTest connect) : IClassFixture<Conn
         await connect.DoAsync("POST", "/connectors/tells/restart?includeTasks=true");
         await connect.WhenStatusAsync(
             "tells",
-            status => status.GetProperty("tasks")[0] is var task
-                && ConnectInTest.StateOf(task) == "RUNNING" && !IsRetrying(status) && !task.TryGetProperty("notes", out _));
+            status =>
+            {
+                var task = status.GetProperty("tasks")[0];
+                return ConnectInTest.StateOf(task) == "RUNNING" && !IsRetrying(status) && !task.TryGetProperty("notes", out _);
+            });
     }
 
     [Fact]

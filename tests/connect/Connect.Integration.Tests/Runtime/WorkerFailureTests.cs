@@ -46,7 +46,16 @@ public sealed class WorkerFailureTests(ConnectInTest connect) : IClassFixture<Co
 
         Assert.Equal(["a", "b", "c"], applied);
 
-        void Apply(ConsumedRecord<string, byte[]> record) => applied.Add(++tries == 2 ? throw new InsufficientMemoryException() : record.Key);
+        void Apply(ConsumedRecord<string, byte[]> record)
+        {
+            tries++;
+            if (tries == 2)
+            {
+                throw new InsufficientMemoryException();
+            }
+
+            applied.Add(record.Key);
+        }
     }
 
     /// <param name="failing">The first such request fails: while the worker looks for its topics, or while it opens them.</param>

@@ -72,7 +72,7 @@ public sealed class WorkerSettingsTests
         }
     }
 
-    /// <remarks>Users that may create connectors would else read what lies where the node was started.</remarks>
+    /// <remarks>Otherwise users that may create connectors could read the node's working directory.</remarks>
     [Fact]
     public void A_secret_without_a_path_is_in_no_file()
     {

@@ -208,7 +208,7 @@ public sealed partial class ClickHouseSinkTests(ClickHouseProcess server) : ICla
     [Fact]
     public async Task A_batch_that_is_tried_again_has_the_same_mark()
     {
-        // Debian's server knows no marks, so another one stands here for those that do.
+        // Debian's server has no deduplication tokens, so a mock stands in for newer servers.
         var inserts = new ConcurrentQueue<string>();
         await using var service = await TestService.StartAsync(request =>
         {

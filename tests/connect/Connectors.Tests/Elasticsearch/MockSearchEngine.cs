@@ -100,13 +100,13 @@ internal sealed class MockSearchEngine : SearchEngine
             var (action, about) = JsonNode.Parse(line)!.AsObject().Single();
             var source = action == "delete" ? null : JsonNode.Parse(lines.Dequeue())!.AsObject();
             var (status, error) = ItemFaults.TryDequeue(out var fault) && fault is { } known ? known : Do(action, about!.AsObject(), source);
-            items.Add(
-                new JsonObject
-                {
-                    [action] = error is null
-                        ? new JsonObject { ["status"] = status }
-                        : new JsonObject { ["status"] = status, ["error"] = new JsonObject { ["type"] = error, ["reason"] = "as asked for" } }
-                });
+            var result = new JsonObject { ["status"] = status };
+            if (error is not null)
+            {
+                result["error"] = new JsonObject { ["type"] = error, ["reason"] = "as asked for" };
+            }
+
+            items.Add(new JsonObject { [action] = result });
         }
 
         return new TestResponse(
@@ -117,9 +117,9 @@ internal sealed class MockSearchEngine : SearchEngine
             }.ToJsonString());
     }
 
-    private (int Status, string? Error) Do(string action, JsonObject about, JsonObject? source)
+    private (int Status, string? Error) Do(string action, JsonObject metadata, JsonObject? source)
     {
-        var key = ((string)about["_index"]!, (string?)about["_id"] ?? $"generated-{_documents.Count}");
+        var key = ((string)metadata["_index"]!, (string?)metadata["_id"] ?? $"generated-{_documents.Count}");
         var (version, present) = _documents.GetValueOrDefault(key, (-1, null));
         if (action == "update")
         {
@@ -137,8 +137,8 @@ internal sealed class MockSearchEngine : SearchEngine
             return (400, "document_parsing_exception");
         }
 
-        var given = (long?)about["version"];
-        if (given is not null && (string?)about["version_type"] != "external")
+        var given = (long?)metadata["version"];
+        if (given is not null && (string?)metadata["version_type"] != "external")
         {
             return (400, "action_request_validation_exception");
         }

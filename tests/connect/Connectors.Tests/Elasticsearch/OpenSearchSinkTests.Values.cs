@@ -56,7 +56,9 @@ public sealed partial class OpenSearchSinkTests
             await sink.FlushAsync();
 
             Assert.Null(sink.Reported[$"mapping of {topic}"]);
-            var indexed = samples.Select(sample => $"{(place == "in a struct" ? "s." : "")}{sample.Name}{(place == "in a map" ? ".k.k" : "")}");
+            var prefix = place == "in a struct" ? "s." : "";
+            var suffix = place == "in a map" ? ".k.k" : "";
+            var indexed = samples.Select(sample => $"{prefix}{sample.Name}{suffix}");
             var faults = FindFaults(topic, [.. samples.Zip(indexed, (sample, path) => (path, sample.Schema, sample.Value))], sink.Rejected);
             Assert.True(faults.Count == 0, $"Seed {seed}:\n{string.Join('\n', faults.Take(20))}");
         }
@@ -116,7 +118,8 @@ public sealed partial class OpenSearchSinkTests
             foreach (var (id, (_, _, value)) in field)
             {
                 var cause = rejected.Find(rejection => rejection.Offset == id).Cause;
-                if (cause is null ? !IsSame(schema, value, $"{hits[$"{id}"]}") : !MayBeRejected(schema, value))
+                var isCorrect = cause is null ? IsSame(schema, value, $"{hits[$"{id}"]}") : MayBeRejected(schema, value);
+                if (!isCorrect)
                 {
                     faults.Add($"{path}, {schema} {value}: {cause ?? $"{hits[$"{id}"]}"}");
                 }

@@ -83,9 +83,9 @@ public sealed class SinkFailoverTests(TestStores stores, OpenSearchServer openSe
 
         var all = Enumerable.Range(0, log.Written);
         var found = (await target.ReadIdsAsync()).Order();
-        Assert.Equal(
-            target.Promise == Promise.NewestOfEachKey ? all.TakeLast(ForkedLog.Keys) : all,
-            target.Promise == Promise.AtLeastOnce ? found.Distinct() : found);
+        var expected = target.Promise == Promise.NewestOfEachKey ? all.TakeLast(ForkedLog.Keys) : all;
+        var actual = target.Promise == Promise.AtLeastOnce ? found.Distinct() : found;
+        Assert.Equal(expected, actual);
     }
 
     [SkippableFact]

@@ -36,13 +36,19 @@ public class DroppedRecordTests
                 {
                     text += string.Format(System.Globalization.CultureInfo.InvariantCulture, line, isGood ? "7" : "x7");
                     lines++;
-                    bad.AddRange(isGood ? [] : [$"{name}, line {lines}"]);
+                    if (!isGood)
+                    {
+                        bad.Add($"{name}, line {lines}");
+                    }
                 }
 
                 source.Write(name, text);
                 while ((await source.PollAsync()).Count > 0)
                 {
-                    await (random.Next(2) == 0 ? source.RestartAsync() : Task.CompletedTask);
+                    if (random.Next(2) == 0)
+                    {
+                        await source.RestartAsync();
+                    }
                 }
             }
 

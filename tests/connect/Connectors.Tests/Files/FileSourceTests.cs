@@ -105,7 +105,10 @@ public sealed class FileSourceTests : IDisposable
         }
 
         await System.IO.File.WriteAllTextAsync(File, "first\nsecond\n");
-        await (restarts ? source.RestartAsync() : Task.CompletedTask);
+        if (restarts)
+        {
+            await source.RestartAsync();
+        }
 
         Assert.Contains("it has been replaced", (await Assert.ThrowsAsync<ConnectException>(source.PollAsync)).Message, StringComparison.Ordinal);
     }

@@ -56,11 +56,9 @@ public class FolderSettingsTests
     public async Task What_may_mean_two_things_stays_a_text_and_the_status_names_the_setting(
         string text, string expected, string format, string point, string settings)
     {
-        await using var source = await FolderSource.OfCsv(
-            [
-                .. format.Length > 0 ? [("parser.timestamp.date.formats", format)] : Array.Empty<(string, string)>(),
-                .. point.Length > 0 ? [("csv.decimal.char", point)] : Array.Empty<(string, string)>()
-            ]).StartAsync();
+        (string, string)[] dateSetting = format.Length > 0 ? [("parser.timestamp.date.formats", format)] : [];
+        (string, string)[] decimalSetting = point.Length > 0 ? [("csv.decimal.char", point)] : [];
+        await using var source = await FolderSource.OfCsv([.. dateSetting, .. decimalSetting]).StartAsync();
         source.Write("a.csv", text);
 
         Assert.Equal([expected], Rows.Of(await source.ReadAsync(1)));

@@ -27,7 +27,7 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
 
     public string Input { get; } = Directory.CreateTempSubdirectory("milena-files-").FullName;
 
-    /// <summary>It counts from the next start.</summary>
+    /// <summary>A change takes effect at the next start.</summary>
     public TimeProvider Time { get; set; } = TimeProvider.System;
 
     public string ConnectorName => "shop";
@@ -45,7 +45,7 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
 
     public static FolderSource OfCsv(params (string Name, string Value)[] settings) => Of<SpoolDirCsvSourceConnector>(settings);
 
-    /// <summary>A file that has lain there for a minute.</summary>
+    /// <summary>Writes a file, and dates it one minute back.</summary>
     public string Write(string name, string text, Encoding? encoding = null) =>
         Write(name, [.. encoding?.GetPreamble() ?? [], .. (encoding ?? new UTF8Encoding(false)).GetBytes(text)]);
 
@@ -108,7 +108,7 @@ internal sealed class FolderSource : IConnectorContext, ISourceTaskContext, IAsy
         return records;
     }
 
-    /// <summary>One call to each task, and the news that its records have arrived.</summary>
+    /// <summary>Polls each task once, and acknowledges its records.</summary>
     public async Task<IReadOnlyList<SourceRecord>> PollAsync()
     {
         var records = new List<SourceRecord>();

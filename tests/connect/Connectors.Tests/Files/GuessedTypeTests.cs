@@ -143,8 +143,7 @@ public class GuessedTypeTests
         var zone = TimeSpan.FromHours(random.Next(2));
         return kind switch
         {
-            <= 3 => () => Pick(random, 1, 3.1, 3.9, 31, 1500, 1500.25, -2.5, 1234567, kind == 3 ? 0.0015 : 0.5).ToString(format, Plain)
-                is { Length: > 0 } text ? text : "0",
+            <= 3 => GenerateNumber,
             4 => () => new DateTimeOffset(2025, Pick(random, 1, 11), Pick(random, 2, 20), 9, 0, 0, zone).AddTicks(Pick(random, 0, 10_000, 10_010))
                 .ToString(format, Plain),
             5 => () => Pick(random, "true", "false", Pick(random, "true", "TRUE", "False")),
@@ -152,6 +151,13 @@ public class GuessedTypeTests
                 random, "7", "7", "12", "007", "+7", "-0", "0", "2E10", "2310009E13", "0E12", "1e-400", "9007199254740993", "12345678901234567890",
                 "0.1234567890123456789", "7.0", "7-", "\u22127", "-7"),
         };
+
+        string GenerateNumber()
+        {
+            var fraction = kind == 3 ? 0.0015 : 0.5;
+            var text = Pick(random, 1, 3.1, 3.9, 31, 1500, 1500.25, -2.5, 1234567, fraction).ToString(format, Plain);
+            return text.Length > 0 ? text : "0";
+        }
     }
 
     private static bool GivesBack(string[] cells, List<object?> values)

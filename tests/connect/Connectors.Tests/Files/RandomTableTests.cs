@@ -18,9 +18,9 @@ public class RandomTableTests(ITestOutputHelper output)
         foreach (var seed in TestProfile.Seeds(300, 5_000))
         {
             var reading = await ReadAsync(seed, isPlain: false);
-            files = files + 1;
-            reported = reported + (reading.Notice.Length > 0 ? 1 : 0);
-            rejected = rejected + (reading.IsRejected ? 1 : 0);
+            files++;
+            reported += reading.Notice.Length > 0 ? 1 : 0;
+            rejected += reading.IsRejected ? 1 : 0;
             if (reading.FindUnreportedDifference() is { } difference)
             {
                 faults.Add(reading.Describe(seed, difference));
@@ -45,7 +45,8 @@ public class RandomTableTests(ITestOutputHelper output)
             }
 
             files++;
-            if ((reading.Notice.Length > 0 ? "a notice" : reading.FindUnreportedDifference()) is { } fault)
+            var fault = reading.Notice.Length > 0 ? "a notice" : reading.FindUnreportedDifference();
+            if (fault is not null)
             {
                 faults.Add(reading.Describe(seed, fault));
             }
@@ -80,9 +81,15 @@ public class RandomTableTests(ITestOutputHelper output)
         /// Even a program's file is ambiguous if it has sizes as names, only texts of which one repeats the header, or only decimals that look like
         /// thousands.
         /// </summary>
-        public bool HasTwoReadings => Table.Columns[^1].Name is [>= '3' and <= '4', _]
-            || (Table.Columns.All(column => column.Type == typeof(string)) && Table.Rows.Any(row => row[0] is "name"))
-            || Table.Rows.SelectMany(row => row).OfType<decimal>().ToList() is [_, ..] numbers
+        public bool HasTwoReadings => HasSizesAsNames || HasOnlyTextsAndRepeatsHeader || HasOnlyDecimalsLikeThousands;
+
+        private bool HasSizesAsNames => Table.Columns[^1].Name is [>= '3' and <= '4', _];
+
+        private bool HasOnlyTextsAndRepeatsHeader =>
+            Table.Columns.All(column => column.Type == typeof(string)) && Table.Rows.Any(row => row[0] is "name");
+
+        private bool HasOnlyDecimalsLikeThousands =>
+            Table.Rows.SelectMany(row => row).OfType<decimal>().ToList() is [_, ..] numbers
             && numbers.All(number => number.Scale == 3 && Math.Abs(number) is >= 1 and < 1000);
 
         public string Describe(int seed, string fault) =>
@@ -109,7 +116,7 @@ public class RandomTableTests(ITestOutputHelper output)
                 return Says("more cells") || Says("csv.separator.char") ? null : "cells are shifted";
             }
 
-            var names = Table.Columns.Select((column, i) => HasSchema ? column.FieldName : Saved.HasHeader ? column.Name : $"column{i + 1:00}");
+            var names = Table.Columns.Select(GetExpectedName);
             var first = Saved.UnitsLine is null ? 0 : 1;
             var footers = Records.Count - first - Table.Rows.Count - (Saved.TotalsLine is null ? 0 : 1);
             var hasFooter = Saved.FooterLine is not null && Records is [.., var last] && Rows.Of(last).Contains("Source", StringComparison.Ordinal);
@@ -126,6 +133,16 @@ public class RandomTableTests(ITestOutputHelper output)
 
             return names.SelectMany((name, i) => Table.Rows.Select((row, at) => Compare(name, row[i], Records[first + at][name])))
                 .FirstOrDefault(difference => difference is not null);
+        }
+
+        private string GetExpectedName(RandomTable.Column column, int index)
+        {
+            if (HasSchema)
+            {
+                return column.FieldName;
+            }
+
+            return Saved.HasHeader ? column.Name : $"column{index + 1:00}";
         }
 
         private string? Compare(string column, object? meant, object? read)

@@ -29,7 +29,9 @@ internal sealed class SavedTable
                 Pick(random, (".", ","), (".", ","), (",", "."), (",", "."), (",", "\u00A0"), (".", "'"));
             _dates = Pick(random, "yyyy-MM-dd", "dd.MM.yyyy", "dd/MM/yyyy", "M/d/yyyy", "d MMM yyyy", "dd.MM.yy", "yy/MM/dd", "dd-MM-yyyy");
             Encoding = Pick(random, Encoding, Encoding.UTF8, Encoding.Unicode, CodePagesEncodingProvider.Instance.GetEncoding(1252)!);
-            (_numberFormat, _hasTrailingMinus, _quotesAll) = (Pick(random, "F", "N"), OneIn(6), OneIn(5));
+            _numberFormat = Pick(random, "F", "N");
+            _hasTrailingMinus = OneIn(6);
+            _quotesAll = OneIn(5);
             _numbers.NegativeSign = Encoding.CodePage != 1252 && OneIn(5) ? "\u2212" : "-";
             HasHeader = !OneIn(6);
             // Without a header, nothing shows how many cells a row should have.
@@ -61,7 +63,8 @@ internal sealed class SavedTable
             var cells = table.Rows[row].Select(Spell).ToArray();
             if (row == gap.Row && table.Columns[gap.Column].Type != typeof(string))
             {
-                (cells[gap.Column], HasPlaceholder) = (Pick(random, "-", "#DIV/0!", "?", "#VALUE!"), true);
+                cells[gap.Column] = Pick(random, "-", "#DIV/0!", "?", "#VALUE!");
+                HasPlaceholder = true;
             }
 
             Write(cells);
@@ -71,7 +74,8 @@ internal sealed class SavedTable
         if (hasNumbers && OneIn(8))
         {
             var label = Pick(random, "Total", "Summe", "TOTAL:", "");
-            TotalsLine = Write(table.Columns.Select((column, i) => i == 0 ? label : column.IsNumber ? Spell(Sum(i)) : ""));
+            var totals = Enumerable.Range(1, width - 1).Select(i => table.Columns[i].IsNumber ? Spell(Sum(i)) : "");
+            TotalsLine = Write(totals.Prepend(label));
         }
 
         if (OneIn(10))

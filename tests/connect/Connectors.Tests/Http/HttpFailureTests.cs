@@ -168,10 +168,17 @@ public class HttpFailureTests
     {
         var tokens = 0;
         await using var service = await TestService.StartAsync(request =>
-            request.Path == "/token" ? new TestResponse($$"""{"access_token": "t{{++tokens}}", "expires_in": 3600}""")
-            : request.Headers.GetValueOrDefault("Authorization") == $"Bearer t{tokens}" && !(tokens == 1 && request.Path == "/items?n=2")
-            ? new TestResponse("""[{"n": 2}]""")
-            : new TestResponse("", 401));
+        {
+            if (request.Path == "/token")
+            {
+                tokens++;
+                return new TestResponse($$"""{"access_token": "t{{tokens}}", "expires_in": 3600}""");
+            }
+
+            var hasNewestToken = request.Headers.GetValueOrDefault("Authorization") == $"Bearer t{tokens}";
+            var isRevoked = tokens == 1 && request.Path == "/items?n=2";
+            return hasNewestToken && !isRevoked ? new TestResponse("""[{"n": 2}]""") : new TestResponse("", 401);
+        });
         var url = new Uri(service.Address, "/token").ToString();
         (string, string)[] settings = type == "OAuth2"
             ?

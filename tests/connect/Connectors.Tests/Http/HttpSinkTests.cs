@@ -111,10 +111,16 @@ public class HttpSinkTests
     public async Task While_a_service_is_busy_records_wait_and_none_is_sent_twice()
     {
         var failures = 3;
-        await using var service = await TestService.StartAsync(
-            request => request.Body == "2" && failures-- > 0
-                ? new TestResponse("busy", 503, "text/plain", ("Retry-After", "0"))
-                : new TestResponse(""));
+        await using var service = await TestService.StartAsync(request =>
+        {
+            if (request.Body == "2" && failures > 0)
+            {
+                failures--;
+                return new TestResponse("busy", 503, "text/plain", ("Retry-After", "0"));
+            }
+
+            return new TestResponse("");
+        });
         await using var sink = await StartAsync(new HttpSinkConnector(), ("http.url", service.Address.ToString()), ("retry.backoff.ms", "1"));
 
         Assert.Equal(4, await sink.PutUntilTakenAsync([.. Enumerable.Range(0, 5).Select(number => Record(number, $"{number}"))]));

@@ -165,9 +165,10 @@ public class HttpSourceTests
             var items = Enumerable.Range(0, newest + 1).Reverse().Skip(first).Take(3).Select(number => Item($"{number}", number));
             var next = first + 3 <= newest;
             var link = way == "token" ? $"{page + 1}" : $"/items?page={page + 1}";
-            return new TestResponse(
-                $$"""{"items": [{{string.Join(',', items)}}], "next": {{(next && way is "link" or "token" ? $"\"{link}\"" : "null")}}}""",
-                headers: next && way == "header" ? [("Link", $"</items?page=0>; rel=\"first\", <{link}>; title=\"x\"; rel=\"next\"")] : []);
+            var nextInBody = next && way is ("link" or "token") ? $"\"{link}\"" : "null";
+            var linkHeader = $"</items?page=0>; rel=\"first\", <{link}>; title=\"x\"; rel=\"next\"";
+            (string, string)[] headers = next && way == "header" ? [("Link", linkHeader)] : [];
+            return new TestResponse($$"""{"items": [{{string.Join(',', items)}}], "next": {{nextInBody}}}""", headers: headers);
         });
         (string, string)[] paging = way switch
         {

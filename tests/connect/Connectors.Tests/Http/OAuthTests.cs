@@ -62,13 +62,25 @@ public sealed class OAuthTests
         new HttpSinkConnector(), ("http.url", service.Address.ToString()), ("http.authorization.type", "oauth2"),
         ("oauth2.access.token.url", $"{service.Address}token"), ("oauth2.client.id", Id), ("oauth2.client.secret", Secret));
 
-    private static Task<TestService> StartServiceAsync(Func<string, bool> takes)
+    private static Task<TestService> StartServiceAsync(Func<string, bool> acceptsLogin)
     {
         var tokens = 0;
         return TestService.StartAsync(request =>
-            request.Path != "/token" ? new TestResponse("", request.Body == "needs a new token" && tokens == 1 ? 401 : 200)
-            : takes(Encoding.UTF8.GetString(Convert.FromBase64String(request.Headers["Authorization"]["Basic ".Length..])))
-                ? new TestResponse($$"""{"access_token": "t{{++tokens}}"}""")
-            : new TestResponse("""{"error": "invalid_client"}""", 401));
+        {
+            if (request.Path != "/token")
+            {
+                var isExpired = request.Body == "needs a new token" && tokens == 1;
+                return new TestResponse("", isExpired ? 401 : 200);
+            }
+
+            var login = Convert.FromBase64String(request.Headers["Authorization"]["Basic ".Length..]);
+            if (!acceptsLogin(Encoding.UTF8.GetString(login)))
+            {
+                return new TestResponse("""{"error": "invalid_client"}""", 401);
+            }
+
+            tokens++;
+            return new TestResponse($$"""{"access_token": "t{{tokens}}"}""");
+        });
     }
 }

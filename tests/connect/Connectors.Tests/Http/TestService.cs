@@ -18,16 +18,17 @@ internal sealed record TestRequest(string Method, string Path, IReadOnlyDictiona
     /// <summary>The path and query byte for byte: <see cref="Path"/> cannot tell %2523 from %23.</summary>
     public string Target { get; init; } = "";
 
-    public string? Query(string name) =>
-        Microsoft.AspNetCore.WebUtilities.QueryHelpers.ParseQuery(Path.Contains('?') ? Path[Path.IndexOf('?')..] : "")
-            .TryGetValue(name, out var value)
-            ? (string?)value
-            : null;
+    public string? Query(string name)
+    {
+        var query = Path.Contains('?') ? Path[Path.IndexOf('?')..] : "";
+        var parameters = Microsoft.AspNetCore.WebUtilities.QueryHelpers.ParseQuery(query);
+        return parameters.TryGetValue(name, out var value) ? (string?)value : null;
+    }
 }
 
 internal sealed record TestResponse(byte[] Body, int Status = 200, string? Type = "application/json", params (string Name, string Value)[] Headers)
 {
-    /// <summary>The connection ends without one.</summary>
+    /// <summary>Aborts the connection without a response.</summary>
     public static readonly TestResponse None = new([], 0);
 
     public TestResponse(string body, int status = 200, string? type = "application/json", params (string Name, string Value)[] headers)

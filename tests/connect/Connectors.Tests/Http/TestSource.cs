@@ -45,13 +45,9 @@ internal sealed class TestSource(SourceConnector connector, Dictionary<string, s
 
     public void Fail(Exception cause) => throw new InvalidOperationException(cause.Message, cause);
 
-    public ValueTask<IReadOnlyDictionary<string, object?>?> FindOffsetAsync(IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) => new(
-        Offsets.TryGetValue(KeyOf(partition), out var offset)
-            ? JsonSerializer.Deserialize<Dictionary<string, JsonElement>>(offset)!
-            .ToDictionary(pair => pair.Key, pair => pair.Value.ValueKind == JsonValueKind.Number
-                ? pair.Value.GetInt64()
-                : (object?)pair.Value.GetString())
-            : null);
+    public ValueTask<IReadOnlyDictionary<string, object?>?> FindOffsetAsync(
+        IReadOnlyDictionary<string, object?> partition, CancellationToken cancellation) =>
+        new(Offsets.TryGetValue(KeyOf(partition), out var offset) ? ParseOffset(offset) : null);
 
     public async Task<TestSource> StartAsync()
     {
@@ -98,6 +94,17 @@ internal sealed class TestSource(SourceConnector connector, Dictionary<string, s
     {
         await (_task?.DisposeAsync() ?? ValueTask.CompletedTask);
         await connector.DisposeAsync();
+    }
+
+    private static Dictionary<string, object?> ParseOffset(string json)
+    {
+        var offset = new Dictionary<string, object?>();
+        foreach (var (name, value) in JsonSerializer.Deserialize<Dictionary<string, JsonElement>>(json)!)
+        {
+            offset[name] = value.ValueKind == JsonValueKind.Number ? value.GetInt64() : value.GetString();
+        }
+
+        return offset;
     }
 
     private static string KeyOf(IReadOnlyDictionary<string, object?> partition) => JsonSerializer.Serialize(partition.OrderBy(pair => pair.Key));

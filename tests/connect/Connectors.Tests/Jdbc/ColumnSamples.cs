@@ -147,9 +147,13 @@ internal sealed class ColumnSamples(string kind, int seed)
         Of(type, new[] { "", " ", @"C:\temp\", "it's \"so\"\r\n", "\uFEFFmark", "😀", "@p0 ? $1" }
             .Concat(more)
             .Concat(Some(() => string.Concat(_random.GetItems<string>(["\\", "'", "\"", "%", "ø", "😀", "\n", "\u001a", " "], 12))))
-            .Select(text => (Convert.ToHexString(Encoding.UTF8.GetBytes(text)) is var hex && kind == "postgresql"
-                ? $"convert_from('\\x{hex}', 'UTF8')"
-                : $"CAST(x'{hex}' AS CHAR)", (object?)text)));
+            .Select(text => (ToTextLiteral(text), (object?)text)));
+
+    private string ToTextLiteral(string text)
+    {
+        var hex = Convert.ToHexString(Encoding.UTF8.GetBytes(text));
+        return kind == "postgresql" ? $"convert_from('\\x{hex}', 'UTF8')" : $"CAST(x'{hex}' AS CHAR)";
+    }
 
     private ColumnSample Bytes(string type) => Of(type, new byte[][] { [], [0], [.. Enumerable.Range(0, 256).Select(number => (byte)number)] }
         .Concat(Some(() => _random.GetItems<byte>([0, 0x22, 0x27, 0x5c, 0xff], 12)))

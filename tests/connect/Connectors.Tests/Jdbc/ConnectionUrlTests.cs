@@ -138,7 +138,11 @@ public class ConnectionUrlTests
         Assert.Contains("libicu", (await Assert.ThrowsAsync<ConnectException>(() => database.OpenAsync(default))).Message, StringComparison.Ordinal);
     }
 
-    private static string Open(string url, out Database database) => (database = Database.From(Config(("connection.url", url)))).ConnectionString;
+    private static string Open(string url, out Database database)
+    {
+        database = Database.From(Config(("connection.url", url)));
+        return database.ConnectionString;
+    }
 
     private static ConfigValues Config(params (string Name, string Value)[] settings) =>
         new JdbcSourceConnector().Config.Parse(settings.ToDictionary(setting => setting.Name, setting => (string?)setting.Value));

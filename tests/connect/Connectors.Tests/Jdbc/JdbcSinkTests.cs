@@ -72,7 +72,12 @@ public class JdbcSinkTests(DatabaseServers servers)
         database.Run("CREATE TABLE sales (id INT PRIMARY KEY, name VARCHAR(20) NOT NULL)");
         await using var sink = await TestSink.StartAsync(database);
 
-        await sink.PutAsync([.. Enumerable.Range(0, 20).Select(offset => Record(offset, offset == 7 ? 6 : offset, offset == 13 ? null : "x"))]);
+        await sink.PutAsync([.. Enumerable.Range(0, 20).Select(offset =>
+        {
+            var id = offset == 7 ? 6 : offset;
+            var name = offset == 13 ? null : "x";
+            return Record(offset, id, name);
+        })]);
 
         Assert.Equal([7, 13], sink.Rejected.Select(entry => entry.Offset));
         Assert.Equal("18", Assert.Single(database.Query("SELECT count(*) FROM sales")));
@@ -112,13 +117,13 @@ public class JdbcSinkTests(DatabaseServers servers)
             await sink.PutAsync(Record(10, 1, "a"), Record(11, 2, "b"));
         }
 
-        // This one has not heard of the first one's commit, and gets the same records again.
+        // The second task does not know of the first task's commit, and gets the same records again.
         await using var second = await TestSink.StartAsync(database, settings);
         Assert.Equal(12, second.SoughtOffset);
         await using var third = await TestSink.StartAsync(database, settings);
         await second.PutAsync(Record(10, 1, "a"), Record(11, 2, "b"), Record(12, 3, "c"));
 
-        // Both believe that the partition is theirs: the later one is turned back, and leaves out what is there.
+        // Both tasks believe that they own the partition. The later one must retry, and then skips the written rows.
         SinkRecord[] late = [Record(12, 3, "c"), Record(13, 4, "d")];
         await Assert.ThrowsAsync<RetriableException>(() => third.PutAsync(late));
         await third.PutAsync(late);

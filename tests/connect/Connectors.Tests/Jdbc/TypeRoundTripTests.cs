@@ -77,7 +77,7 @@ public class TypeRoundTripTests(DatabaseServers servers)
 
         await sink.PutAsync([.. cells.Select((cell, id) => Record(id, new Struct(schema) { ["id"] = id, [cell.Column] = cell.Value }))]);
 
-        Assert.Equal(cells.Index().Where(entry => !HasCapacity(entry.Item.Schema, entry.Item.Value)).Select(entry => (long)entry.Index),
+        Assert.Equal(cells.Index().Where(entry => !CanStore(entry.Item.Schema, entry.Item.Value)).Select(entry => (long)entry.Index),
             sink.Rejected.Select(entry => entry.Offset));
         Assert.All(sink.Rejected, entry => Assert.Matches($"'{cells[(int)entry.Offset].Column}'.* cannot hold \\S+.*fields.whitelist", entry.Cause));
         if (kind == "sqlite")
@@ -92,10 +92,10 @@ public class TypeRoundTripTests(DatabaseServers servers)
 
         var rows = await ReadAsync(database, "sales", cells.Count - sink.Rejected.Count);
         AssertNone(rows.Select(row => (Sent: cells[Convert.ToInt32(row["id"], CultureInfo.InvariantCulture)], Row: row))
-            .Where(entry => !DataValues.AreEqual(entry.Sent.Value, As(entry.Sent.Value, entry.Row[entry.Sent.Column])))
+            .Where(entry => !DataValues.AreEqual(entry.Sent.Value, NarrowToSentType(entry.Sent.Value, entry.Row[entry.Sent.Column])))
             .Select(entry => $"{entry.Sent.Schema}: {JavaText.Of(entry.Row[entry.Sent.Column])}, not {JavaText.Of(entry.Sent.Value)}"));
 
-        bool HasCapacity(Schema type, object value) => (kind, type.Name, value) switch
+        bool CanStore(Schema type, object value) => (kind, type.Name, value) switch
         {
             ("postgresql", _, string text) => !text.Contains('\0'),
             ("sqlite", _, float.NaN or double.NaN) => false,
@@ -107,7 +107,7 @@ public class TypeRoundTripTests(DatabaseServers servers)
         };
 
         // A database may have a wider type than the record.
-        static object? As(object sent, object? read) => sent switch
+        static object? NarrowToSentType(object sent, object? read) => sent switch
         {
             BigDecimal number => BigDecimal.Parse($"{read}").WithScale(number.Scale),
             sbyte or short or int or float => Convert.ChangeType(read, sent.GetType(), CultureInfo.InvariantCulture),

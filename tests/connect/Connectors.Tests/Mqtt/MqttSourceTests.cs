@@ -193,7 +193,7 @@ public class MqttSourceTests
     private static RunningSource Source(Mosquitto broker, params (string Name, string Value)[] settings) =>
         new(() => new MqttSourceConnector(), [("mqtt.server.uri", broker.Address), .. settings]);
 
-    /// <summary>Messages before the subscription would be lost, so that a first one tells that it is there.</summary>
+    /// <summary>Messages before the subscription would be lost. A first message proves that it exists.</summary>
     private static async Task SubscribedAsync(Mosquitto broker, RunningSource source, string topic)
     {
         await broker.UntilLoggedAsync("SUBSCRIBE from");

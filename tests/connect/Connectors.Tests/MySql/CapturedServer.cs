@@ -28,10 +28,12 @@ internal sealed class CapturedServer : Capture
     public string[] End => Query(IsMariaDb ? "SHOW MASTER STATUS" : "SHOW BINARY LOG STATUS").Split(',');
 
     /// <summary>The operation and the row, such as <c>c 1|apple</c>.</summary>
-    public static string Show(SourceRecord record) =>
-        record.Value is not Struct change ? $"tombstone {Show((Struct)record.Key!)}"
-        : change.Schema.FieldOf("op") is null ? $"{change["status"]} {change["event_count"]}"
-        : $"{change["op"]} {Show((Struct?)(change["after"] ?? change["before"]))}";
+    public static string Show(SourceRecord record) => record.Value switch
+    {
+        Struct marker when marker.Schema.FieldOf("op") is null => $"{marker["status"]} {marker["event_count"]}",
+        Struct change => $"{change["op"]} {Show((Struct?)(change["after"] ?? change["before"]))}",
+        _ => $"tombstone {Show((Struct)record.Key!)}",
+    };
 
     public static string Show(Struct? row) => string.Join('|', row?.Schema.Fields.Select(field => ShowValue(row[field.Name])) ?? []);
 

@@ -72,7 +72,16 @@ public sealed class MySqlReplayTests(DatabaseServers servers)
                     break;
                 case 2:
                     await BeforeDefinitionAsync();
-                    await (random.Next(2) == 0 ? CreateAsync("t") : RunAsync(table.Rename($"t{++names}")));
+                    if (random.Next(2) == 0)
+                    {
+                        await CreateAsync("t");
+                    }
+                    else
+                    {
+                        names++;
+                        await RunAsync(table.Rename($"t{names}"));
+                    }
+
                     break;
                 case 3:
                     var end = random.Next(3) == 0 ? "XA ROLLBACK 'x'" : "XA COMMIT 'x'";
@@ -144,7 +153,8 @@ public sealed class MySqlReplayTests(DatabaseServers servers)
 
         async Task CatchUpAsync()
         {
-            var uid = $"{-++names}";
+            names++;
+            var uid = $"{-names}";
             await RunAsync($"INSERT INTO t0 VALUES ({uid})");
             await driver.PollUntilAsync(() => driver.Topics.RowsOf($"shop.{db.Name}.t0").Any(row => row["uid"] == uid));
         }

@@ -109,8 +109,11 @@ internal sealed class RandomTable
             case 3:
                 _columns[index] = ($"c{++_counter}", type);
                 return [$"ALTER TABLE {Name} CHANGE {name} c{_counter} {Types[type].Type} AFTER uid"];
+            case 4 when _isMariaDb:
+                return [$"ALTER TABLE {Name} ADD UNIQUE (note, uid)"];
             case 4:
-                return [_isMariaDb ? $"ALTER TABLE {Name} ADD UNIQUE (note, uid)" : $"CREATE INDEX i{++_counter} ON {Name} ((uid + 1))"];
+                _counter++;
+                return [$"CREATE INDEX i{_counter} ON {Name} ((uid + 1))"];
             case 5:
                 return [$"ALTER TABLE {Name} ADD v{++_counter} BIGINT AS (uid * 2) {(_random.Next(2) == 0 ? "VIRTUAL" : "STORED")}"];
             case 6:

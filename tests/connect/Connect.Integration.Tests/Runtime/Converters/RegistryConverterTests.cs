@@ -109,7 +109,7 @@ public sealed class RegistryConverterTests
             "Schema not found", (await Assert.ThrowsAsync<DataException>(() => converter.ReadAsync(bytes))).Message, StringComparison.Ordinal);
     }
 
-    /// <remarks>The command line, the REST proxy, and brokers that check records hold them against it.</remarks>
+    /// <remarks>The command line, the REST proxy and validating brokers check records against that schema.</remarks>
     [Theory]
     [InlineData("BASE64")]
     [InlineData("NUMERIC")]

@@ -46,16 +46,14 @@ internal sealed class RegistryInMemory : ISchemaRegistry
         string subject, SchemaDefinition schema, bool normalize = false, CancellationToken cancellation = default)
     {
         var parsed = ParsedSchema.Parse(schema.Format, schema.Text);
-        if (_all.Find(registeredSchema => registeredSchema.Subject == subject
-            && registeredSchema.Schema.CanonicalText == parsed.CanonicalText) is { } known)
+        var known = _all.Find(other => other.Subject == subject && other.Schema.CanonicalText == parsed.CanonicalText);
+        if (known is not null)
         {
             return Respond(known);
         }
 
-        _all.Add(
-            new RegisteredSchema(_all.Count + 1, Guid.NewGuid(), subject, _all.Count(registeredSchema => registeredSchema.Subject == subject) + 1,
-                parsed)
-            { Rules = Rules });
+        var version = _all.Count(other => other.Subject == subject) + 1;
+        _all.Add(new RegisteredSchema(_all.Count + 1, Guid.NewGuid(), subject, version, parsed) { Rules = Rules });
         return Respond(_all[^1]);
     }
 

@@ -8,7 +8,7 @@ namespace Milena.Connect.Integration.Tests.Runtime.KafkaComparison;
 /// <summary>Runs the connectors, transforms and converters of <c>pipelines.jsonl</c> on both workers.</summary>
 internal static class RecordComparison
 {
-    /// <summary>They name lines of a program, or say in other words what is wrong.</summary>
+    /// <summary>Stack traces and the wording of errors differ between the workers.</summary>
     private static readonly string[] Own =
     [
         "__connect.errors.exception.stacktrace", "__connect.errors.exception.message", "__connect.errors.exception.class.name"
@@ -56,7 +56,9 @@ internal static class RecordComparison
             var sink = (string)pipeline["sink"]!;
             var letters = (int?)pipeline["letters"] ?? 0;
             await rest.RunAsync($"LINES {sink}.txt {pipeline["records"]!.AsArray().Count - letters}");
-            written.Add($"{sink}:\n{await File.ReadAllTextAsync(Path.Combine(folder, $"{sink}.txt"))}{(letters > 0 ? await ReadAsync(client, "letters", letters) : "")}");
+            var lines = await File.ReadAllTextAsync(Path.Combine(folder, $"{sink}.txt"));
+            var deadLetters = letters > 0 ? await ReadAsync(client, "letters", letters) : "";
+            written.Add($"{sink}:\n{lines}{deadLetters}");
         }
 
         return written;

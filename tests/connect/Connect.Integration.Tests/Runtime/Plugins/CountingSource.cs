@@ -85,7 +85,8 @@ public sealed class CountingSource : SourceConnector
 
         public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
         {
-            (_topic, _count) = (config.GetString("topic"), config.GetLong("count"));
+            _topic = config.GetString("topic");
+            _count = config.GetLong("count");
             _name = $"{context.ConnectorName}-{config.GetInt("task")}";
             _partition = new Dictionary<string, object?> { ["task"] = config.GetLong("task") };
             _last = (await context.FindOffsetAsync(_partition, cancellation))?["number"] as long? ?? 0;
@@ -97,7 +98,11 @@ public sealed class CountingSource : SourceConnector
             PollHooks.GetValueOrDefault(_name)?.Invoke();
             if (Faults.TryGetValue(_name, out var fault))
             {
-                await (fault == Hangs ? HangAsync(_name) : Task.CompletedTask);
+                if (fault == Hangs)
+                {
+                    await HangAsync(_name);
+                }
+
                 throw new InvalidOperationException(fault);
             }
 

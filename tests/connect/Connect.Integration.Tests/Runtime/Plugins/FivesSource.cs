@@ -46,7 +46,8 @@ public sealed class FivesSource : SourceConnector
         public override async Task StartAsync(ISourceTaskContext context, ConfigValues config, CancellationToken cancellation)
         {
             _transactions = context.Transactions ?? throw new ConnectException("The worker decides about transactions.");
-            (_topic, _count) = (config.GetString("topic"), config.GetLong("count"));
+            _topic = config.GetString("topic");
+            _count = config.GetLong("count");
             _last = (await context.FindOffsetAsync(Partition, cancellation))?["number"] as long? ?? 0;
         }
 

@@ -17,10 +17,26 @@ public sealed class RejectValue : Transform
         new("quiet", ConfigType.Boolean, "Leaves it out.") { Default = "false" },
     ];
 
-    public override void Start(ConfigValues config) => (_value, _isQuiet) = (config.GetString("value"), config.GetBoolean("quiet"));
+    public override void Start(ConfigValues config)
+    {
+        _value = config.GetString("value");
+        _isQuiet = config.GetBoolean("quiet");
+    }
 
-    public override ConnectRecord? Apply(ConnectRecord record) =>
-        record.Value?.ToString() != _value ? record : _isQuiet ? null : throw new DataException($"{_value} is refused.");
+    public override ConnectRecord? Apply(ConnectRecord record)
+    {
+        if (record.Value?.ToString() != _value)
+        {
+            return record;
+        }
+
+        if (_isQuiet)
+        {
+            return null;
+        }
+
+        throw new DataException($"{_value} is refused.");
+    }
 }
 
 /// <summary>Sends records to another topic.</summary>

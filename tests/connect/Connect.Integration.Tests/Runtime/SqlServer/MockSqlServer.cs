@@ -24,6 +24,9 @@ internal sealed partial class MockSqlServer : IDisposable
     private const byte DoneProcedure = 0xFE;
     private const ushort More = 1;
     private const ushort Failed = 2;
+    private const byte TransactionBegun = 8;
+    private const byte TransactionCommitted = 9;
+    private const byte TransactionRolledBack = 10;
 
     private static readonly byte[] Collation = [9, 4, 0xD0, 0, 0x34];
     private static readonly byte[] TransactionId = [8, 1, 0, 0, 0, 0, 0, 0, 0];
@@ -136,7 +139,13 @@ internal sealed partial class MockSqlServer : IDisposable
         }
 
         uncommitted.Clear();
-        return [.. Change(operation == Begin ? [8, .. TransactionId, 0] : [(byte)(operation == Commit ? 9 : 10), 0, .. TransactionId]), .. End()];
+        byte[] change = operation switch
+        {
+            Begin => [TransactionBegun, .. TransactionId, 0],
+            Commit => [TransactionCommitted, 0, .. TransactionId],
+            _ => [TransactionRolledBack, 0, .. TransactionId],
+        };
+        return [.. Change(change), .. End()];
     }
 
     /// <param name="calls">The bytes of the request without zeros, so that its texts can be searched.</param>
@@ -148,8 +157,18 @@ internal sealed partial class MockSqlServer : IDisposable
         }
 
         var names = Name().Matches(calls);
-        var error = _error != 0 ? _error : names.Any(name => name.Groups[1].Value == "bad") ? ConversionFailed : 0;
-        var ends = names.SelectMany((_, index) => End(DoneProcedure, (index < names.Count - 1 ? 0x80 | More : 0) | (error == 0 ? 0 : Failed)));
+        var error = _error;
+        if (error == 0 && names.Any(name => name.Groups[1].Value == "bad"))
+        {
+            error = ConversionFailed;
+        }
+
+        var errorFlag = error == 0 ? 0 : Failed;
+        var ends = names.SelectMany((_, index) =>
+        {
+            var moreFlags = index < names.Count - 1 ? 0x80 | More : 0;
+            return End(DoneProcedure, moreFlags | errorFlag);
+        });
         if (error == 0)
         {
             uncommitted.AddRange(names.Select(name => int.Parse(name.Groups[2].Value, CultureInfo.InvariantCulture)));
@@ -159,6 +178,6 @@ internal sealed partial class MockSqlServer : IDisposable
         uncommitted.Clear();
         Errors.Add(error);
         var message = Token(0xAA, [.. Number(error, 4), 1, 16, .. Text($"Error {error}.", 2), 0, 0, .. Number(1, 4)]);
-        return error == Disconnect ? null : [.. message, .. Change([10, 0, .. TransactionId]), .. ends];
+        return error == Disconnect ? null : [.. message, .. Change([TransactionRolledBack, 0, .. TransactionId]), .. ends];
     }
 }

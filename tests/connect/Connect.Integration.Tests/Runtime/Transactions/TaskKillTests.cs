@@ -18,7 +18,7 @@ public sealed class TaskKillTests : IAsyncLifetime
     /// <summary>Two calls of the plug-in, and so two transactions.</summary>
     private const int NumbersOfRun = 2 * CountingSource.AtOnce;
 
-    /// <summary>More than there are.</summary>
+    /// <summary>More than the transactional requests of one run.</summary>
     private const int MaxSteps = 40;
 
     private readonly Dictionary<string, string?> _worker = new(new ConnectOptions().Settings)
@@ -37,7 +37,8 @@ public sealed class TaskKillTests : IAsyncLifetime
         var killed = 0;
         foreach (var arrives in new[] { false, true })
         {
-            for (var (steps, hasDied) = (0, true); hasDied && steps <= MaxSteps; steps++)
+            var hasDied = true;
+            for (var steps = 0; hasDied && steps <= MaxSteps; steps++)
             {
                 count += NumbersOfRun;
                 await DivideAsync(count);
@@ -105,7 +106,7 @@ public sealed class TaskKillTests : IAsyncLifetime
         var hasDied = await Task.WhenAny(running, transport.Died) != running;
         if (hasDied)
         {
-            // What is left of it in this process hears no response, and its successor begins before it gives up.
+            // The killed task gets no more responses, and its successor starts before it gives up.
             await RunAsync(_client, count);
             transport.Bury();
             await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -92,13 +92,19 @@ internal static class RecordedRecord
             "$float64" => double.Parse(text, culture),
             "$bytes" => Convert.FromBase64String(text),
             "$decimal" => BigDecimal.Parse(text),
-            "$date" when DateTime.UnixEpoch.AddMilliseconds(long.Parse(text, culture)) is var time => schema?.Name switch
-            {
-                LogicalTypes.Date => DateOnly.FromDateTime(time),
-                LogicalTypes.Time => TimeOnly.FromDateTime(time),
-                _ => time,
-            },
+            "$date" => ReadTime(schema, long.Parse(text, culture)),
             _ => throw new ArgumentException($"There is no type {type}.", nameof(type)),
+        };
+    }
+
+    private static object ReadTime(Schema? schema, long milliseconds)
+    {
+        var time = DateTime.UnixEpoch.AddMilliseconds(milliseconds);
+        return schema?.Name switch
+        {
+            LogicalTypes.Date => DateOnly.FromDateTime(time),
+            LogicalTypes.Time => TimeOnly.FromDateTime(time),
+            _ => time,
         };
     }
 

@@ -19,14 +19,24 @@ internal sealed class MySqlServer : IDisposable
     /// <param name="kind">mariadb or mysql.</param>
     public MySqlServer(string kind, params string[] options)
     {
-        Skip.IfNot(File.Exists(kind == "mysql" ? MySql : MariaDb), kind == "mysql" ? ServerProcess.Missing("MySQL") : "mariadb-server is missing");
+        var program = kind == "mysql" ? MySql : MariaDb;
+        var skipReason = kind == "mysql" ? ServerProcess.Missing("MySQL") : "mariadb-server is missing";
+        Skip.IfNot(File.Exists(program), skipReason);
         _kind = kind;
         _data = Directory.CreateTempSubdirectory("milena-mysql-").FullName;
         // A server that starts deletes the temporary tables in its tmpdir. Another server whose tables those are crashes.
         string[] common = ["--no-defaults", $"--datadir={_data}/data", $"--tmpdir={_data}", $"--user={Environment.UserName}"];
-        PostgreSqlServer.Run(
-            kind == "mysql" ? MySql! : "/usr/bin/mariadb-install-db",
-            kind == "mysql" ? [.. common, "--initialize-insecure"] : [.. common, "--auth-root-authentication-method=normal", "--skip-test-db"]);
+        if (kind == "mysql")
+        {
+            PostgreSqlServer.Run(MySql!, [.. common, "--initialize-insecure"]);
+        }
+        else
+        {
+            PostgreSqlServer.Run(
+                "/usr/bin/mariadb-install-db",
+                [.. common, "--auth-root-authentication-method=normal", "--skip-test-db"]);
+        }
+
         string[] own = kind == "mysql" ? ["--mysqlx=OFF", "--gtid-mode=ON", "--enforce-gtid-consistency=ON"] : ["--log-slave-updates"];
         _options =
         [
