@@ -43,8 +43,16 @@ public sealed class MqttOutageTests
             [("mqtt.server.uri", $"tcp://127.0.0.1:{link.Port}"), ("mqtt.version", "5"), ("mqtt.qos", "1"), ("mqtt.connect.timeout.seconds", "600")];
 
         /// <remarks>A bad record is above one of the broker's two limits.</remarks>
-        public override SinkRecord Record(int id, bool isBad) =>
-            base.Record(id, isBad) with { Value = $"{id}".PadRight(!isBad ? 500 : id % 2 == 0 ? 501 : MaxPacket) };
+        public override SinkRecord Record(int id, bool isBad)
+        {
+            var length = 500;
+            if (isBad)
+            {
+                length = id % 2 == 0 ? 501 : MaxPacket;
+            }
+
+            return base.Record(id, isBad) with { Value = $"{id}".PadRight(length) };
+        }
 
         public override Task<ActiveOutage> BeginAsync(Outage outage) => Task.FromResult(outage switch
         {

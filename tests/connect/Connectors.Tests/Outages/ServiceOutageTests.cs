@@ -103,15 +103,19 @@ public sealed class ServiceOutageTests
         protected override (string, string)[] ShortTimeouts => [("connection.timeout", "100")];
 
         /// <remarks>Every other bad record fails the whole request.</remarks>
-        public override SinkRecord Record(int id, bool isBad) => base.Record(id, isBad) with
+        public override SinkRecord Record(int id, bool isBad)
         {
-            Value = new Dictionary<object, object?>
+            var badStatus = id % 2 == 0 ? "unknown" : "unreadable";
+            return base.Record(id, isBad) with
             {
-                ["_EventType"] = "created",
-                ["Code__c"] = (long)id,
-                ["Status"] = !isBad ? "open" : id % 2 == 0 ? "unknown" : "unreadable",
-            },
-        };
+                Value = new Dictionary<object, object?>
+                {
+                    ["_EventType"] = "created",
+                    ["Code__c"] = (long)id,
+                    ["Status"] = isBad ? badStatus : "open",
+                },
+            };
+        }
 
         public override TestResponse Respond(TestRequest request) => request.Path.Split('/')[^1] switch
         {

@@ -115,7 +115,7 @@ public sealed class PostgresSourceTests(DatabaseServers servers)
         await database.RestartAsync();
         Assert.Equal("False", database.Query(string.Format(null, isConfirmed, end)));
 
-        // Nothing of this concerns the connector, and the server may forget it all the same.
+        // These changes are not captured, and the server may still discard their log.
         database.Run("CREATE UNLOGGED TABLE u AS SELECT 1", "INSERT INTO t VALUES (3)");
         Assert.Equal(3, IdOf((await database.ReadAsync(1))[0]));
         database.Run("CREATE TABLE others AS SELECT 1 AS x WHERE false", "SELECT pg_switch_wal()");

@@ -76,7 +76,9 @@ internal sealed class RandomTables : IDisposable
     /// <summary>Begins a transaction that stays open over other steps, or commits it.</summary>
     public void ToggleSlowTransaction()
     {
-        _isSlowOpen = Try(_isSlowOpen ? "COMMIT" : $"BEGIN; {NextChange()}; {NextChange()}", _slow) && !_isSlowOpen;
+        var statement = _isSlowOpen ? "COMMIT" : $"BEGIN; {NextChange()}; {NextChange()}";
+        var succeeded = Try(statement, _slow);
+        _isSlowOpen = succeeded && !_isSlowOpen;
     }
 
     public void CommitSlowTransaction()

@@ -18,7 +18,16 @@ public sealed class AzureAndGcsFailureTests(TestStores stores)
         var mock = new GcsMock
         {
             MaxKept = 2 << 20,
-            After = request => request.Method == "PUT" && ++puts == 1 ? GcsMock.Error(503, "Backend Error") : null,
+            After = request =>
+            {
+                if (request.Method != "PUT")
+                {
+                    return null;
+                }
+
+                puts++;
+                return puts == 1 ? GcsMock.Error(503, "Backend Error") : null;
+            },
         };
         using var bucket = (await stores.CreateAsync(mock)).Open("");
         var bytes = RandomNumberGenerator.GetBytes(ObjectUpload.MinPartBytes + 1);
@@ -45,7 +54,19 @@ public sealed class AzureAndGcsFailureTests(TestStores stores)
     public async Task A_conditional_write_whose_response_is_lost_counts_as_written()
     {
         var posts = 0;
-        var mock = new GcsMock { After = request => request.Method == "POST" && ++posts == 1 ? TestResponse.None : null };
+        var mock = new GcsMock
+        {
+            After = request =>
+            {
+                if (request.Method != "POST")
+                {
+                    return null;
+                }
+
+                posts++;
+                return posts == 1 ? TestResponse.None : null;
+            },
+        };
         using var bucket = (await stores.CreateAsync(mock)).Open("");
         Assert.True(await bucket.TryReplaceAsync("head", [1], null, default));
         Assert.Equal(2, posts);

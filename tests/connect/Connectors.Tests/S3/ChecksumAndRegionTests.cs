@@ -16,9 +16,14 @@ public sealed class ChecksumAndRegionTests
     public async Task A_bucket_with_Object_Lock_gets_the_MD5_of_each_object_and_part(int length, int requests)
     {
         await using var store = await TestService.StartAsync(request =>
-            request.Headers.Keys.Any(name => name.Contains("checksum", StringComparison.Ordinal)) ? Error(501, "NotImplemented")
-            : request.Method == "PUT" && request.Headers.GetValueOrDefault("Content-MD5") != Md5Of(request.Body) ? Error(400, "InvalidRequest")
-            : Success(request));
+        {
+            if (request.Headers.Keys.Any(name => name.Contains("checksum", StringComparison.Ordinal)))
+            {
+                return Error(501, "NotImplemented");
+            }
+
+            return IsPutWithWrongMd5(request) ? Error(400, "InvalidRequest") : Success(request);
+        });
         await using var sink = await StartAsync(store, ("s3.part.size", "5242880"));
 
         await sink.PutAsync(Records.Plain(0, ("text", new string('x', length))));
@@ -34,10 +39,19 @@ public sealed class ChecksumAndRegionTests
     public async Task Segments_and_manifests_have_their_MD5_and_find_their_region(int length, int[] parts)
     {
         await using var store = await TestService.StartAsync(request =>
-            RegionOf(request) != "us-east-1" ? Error(400, "InvalidRegionName")
-            : request.Method == "GET" ? Error(404, "NoSuchKey")
-            : request.Method == "PUT" && request.Headers.GetValueOrDefault("Content-MD5") != Md5Of(request.Body) ? Error(400, "InvalidRequest")
-            : Success(request));
+        {
+            if (RegionOf(request) != "us-east-1")
+            {
+                return Error(400, "InvalidRegionName");
+            }
+
+            if (request.Method == "GET")
+            {
+                return Error(404, "NoSuchKey");
+            }
+
+            return IsPutWithWrongMd5(request) ? Error(400, "InvalidRequest") : Success(request);
+        });
         var settings = new S3Settings { Bucket = "lake", Prefix = "", Url = store.Address.ToString(), KeyId = "id", Secret = "secret" };
         using var bucket = new S3Bucket(settings, new S3SettingNames("", "", "", ""));
 
@@ -96,9 +110,19 @@ public sealed class ChecksumAndRegionTests
     public async Task A_region_that_is_named_and_does_not_work_is_not_kept()
     {
         await using var gateway = await TestService.StartAsync(request =>
-            RegionOf(request) != "us-west-2" ? Error(403, "SignatureDoesNotMatch")
-            : request.Method == "GET" ? Error(403, "AccessDenied") with { Headers = [("x-amz-bucket-region", "eu-central-1")] }
-            : Success(request));
+        {
+            if (RegionOf(request) != "us-west-2")
+            {
+                return Error(403, "SignatureDoesNotMatch");
+            }
+
+            if (request.Method == "GET")
+            {
+                return Error(403, "AccessDenied") with { Headers = [("x-amz-bucket-region", "eu-central-1")] };
+            }
+
+            return Success(request);
+        });
         await using var sink = await StartAsync(gateway);
 
         await sink.PutAsync(Records.Range(0, 1));
@@ -162,6 +186,9 @@ public sealed class ChecksumAndRegionTests
         Array.ForEach(settings, setting => all[setting.Name] = setting.Value);
         return TestSink.StartUncheckedAsync(new S3SinkConnector().Config.Parse(all));
     }
+
+    private static bool IsPutWithWrongMd5(TestRequest request) =>
+        request.Method == "PUT" && request.Headers.GetValueOrDefault("Content-MD5") != Md5Of(request.Body);
 
     private static string Md5Of(string body) => Convert.ToBase64String(MD5.HashData(Encoding.UTF8.GetBytes(body)));
 

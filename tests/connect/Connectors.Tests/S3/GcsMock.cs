@@ -150,8 +150,13 @@ internal sealed class GcsMock
             .Select(pair => new { name = pair.Key, size = $"{pair.Value.Bytes.Length}", timeCreated = Began.AddSeconds(pair.Value.Generation) })
             .Take(max)
             .ToList();
-        return new TestResponse(
-            page.Count == 0 ? "{}" : JsonSerializer.Serialize(new { items = page, nextPageToken = page.Count == max ? page[^1].name : null }));
+        if (page.Count == 0)
+        {
+            return new TestResponse("{}");
+        }
+
+        var nextPageToken = page.Count == max ? page[^1].name : null;
+        return new TestResponse(JsonSerializer.Serialize(new { items = page, nextPageToken }));
     }
 
     private TestResponse Touch(string name, TestRequest request)

@@ -140,7 +140,8 @@ public sealed class IcebergRoundTripTests(TestStores stores)
             var element = elements.Dequeue();
             var isRepeated = element.RepetitionType == Parquet.Meta.FieldRepetitionType.REPEATED;
             string[] inner = isRepeated ? path : [.. path, element.Name];
-            Assert.Equal(isRepeated ? null : inner, element.FieldId is { } id ? columns[id] : null);
+            var pathInTable = element.FieldId is { } id ? columns[id] : null;
+            Assert.Equal(isRepeated ? null : inner, pathInTable);
             CheckIds(element.NumChildren, inner, elements, columns);
         }
     }
@@ -150,14 +151,14 @@ public sealed class IcebergRoundTripTests(TestStores stores)
     private static async Task<List<string>> WriteAsync(TestStore store, int seed, int count, bool hasTimes)
     {
         var random = new RandomRecords(seed, hasSchemas: seed % 2 == 0, hasTimes);
-        var made = Enumerable.Range(0, count).Select(id => random.Next(id % 2, id / 2, id)).ToList();
+        var samples = Enumerable.Range(0, count).Select(id => random.Next(id % 2, id / 2, id)).ToList();
         var sinks = new[] { await StartAsync(store, 5), await StartAsync(store, 5) };
         var rejected = new Dictionary<int, string>();
         for (var id = 0; id < count + 2; id++)
         {
             var partition = id % 2;
             sinks[partition].Clock.Advance(TimeSpan.FromHours(id < count ? 0 : 1));
-            List<SinkRecord> records = id < count ? [made[id].Record] : [];
+            List<SinkRecord> records = id < count ? [samples[id].Record] : [];
             while (await Record.ExceptionAsync(() => sinks[partition].PutAsync(records)) is { } failure)
             {
                 // The other task has taken a name first. This one restarts from its committed offset, and then rejects that record alone.
@@ -165,15 +166,15 @@ public sealed class IcebergRoundTripTests(TestStores stores)
                 var committed = await sinks[partition].CommitAsync(id / 2, partition);
                 await StopAsync(partition, committed);
                 sinks[partition] = await StartAsync(store, 1);
-                records = [.. made.Take(id + 1).Select(sample => sample.Record)];
+                records = [.. samples.Take(id + 1).Select(sample => sample.Record)];
                 records.RemoveAll(record => record.Origin.Partition != partition || record.Origin.Offset < committed);
             }
         }
 
         await StopAsync(0, count);
         await StopAsync(1, count);
-        Assert.All(rejected, rejection => Assert.True(made[rejection.Key].IsRisky, $"Seed {seed}: {rejection.Value}"));
-        return [.. made.Where((_, id) => !rejected.ContainsKey(id)).Select(sample => RowCells.Of(sample.Record.Value))];
+        Assert.All(rejected, rejection => Assert.True(samples[rejection.Key].IsRisky, $"Seed {seed}: {rejection.Value}"));
+        return [.. samples.Where((_, id) => !rejected.ContainsKey(id)).Select(sample => RowCells.Of(sample.Record.Value))];
 
         async Task StopAsync(int partition, long committed)
         {

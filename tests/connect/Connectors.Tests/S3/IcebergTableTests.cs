@@ -59,7 +59,16 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
             var writes = -2;
             var records = Records.Range(0, 4).Select((record, at) => record with { Topic = at % 2 == 0 ? "even" : "odd" }).ToList();
             await using var first = await StartAsync(4, folder, ("topics.dir", $"{lost}/topics"));
-            _mock.After = request => request.Method == "POST" && ++writes == lost ? GcsMock.Error(400, "Lost.") : null;
+            _mock.After = request =>
+            {
+                if (request.Method != "POST")
+                {
+                    return null;
+                }
+
+                writes++;
+                return writes == lost ? GcsMock.Error(400, "Lost.") : null;
+            };
             await Assert.ThrowsAnyAsync<ConnectException>(() => first.PutAsync(records));
             Assert.Equal(0, await first.CommitAsync(4));
 
@@ -328,7 +337,8 @@ public sealed class IcebergTableTests(TestStores stores) : IAsyncLifetime
     private void Use(TestStore store)
     {
         _bucket?.Dispose();
-        (_store, _bucket) = (store, store.Open(""));
+        _bucket = store.Open("");
+        _store = store;
     }
 
     private Task<TestSink> StartAsync(int flushSize, params (string Name, string? Value)[] settings) => TestSink.StartUncheckedAsync(

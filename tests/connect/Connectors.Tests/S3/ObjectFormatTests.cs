@@ -10,7 +10,7 @@ using Snappier;
 
 namespace Milena.Connectors.Tests.S3;
 
-/// <summary>Objects are read back with other programs' eyes: Apache's Avro, Parquet.Net's own reader, and JSON.</summary>
+/// <summary>Objects are read back with independent readers: Apache's Avro, Parquet.Net, and JSON.</summary>
 [Collection(TestStores.Name)]
 [Trait("Set", "Full")]
 public sealed class ObjectFormatTests(TestStores stores)

@@ -93,9 +93,9 @@ public sealed class ObjectServer : IDisposable
         Skip.IfNot(hasNode, "npm is missing: install Node.js");
         var folder = Path.Combine(Path.GetTempPath(), $"milena-{package}-{version}");
         // Test projects run side by side, too.
-        FileStream? alone = null;
-        Wait.Until(() => TryLock($"{folder}.lock", out alone), () => $"no other process installs {package}");
-        using var held = alone;
+        FileStream? lockFile = null;
+        Wait.Until(() => TryLock($"{folder}.lock", out lockFile), () => $"no other process installs {package}");
+        using var held = lockFile;
         // npm writes this file last.
         if (!File.Exists(Path.Combine(folder, "node_modules", ".package-lock.json")))
         {

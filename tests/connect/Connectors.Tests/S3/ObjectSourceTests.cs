@@ -136,9 +136,22 @@ public sealed class ObjectSourceTests(TestStores stores)
         await WriteAsync(store, Records.Range(0, 1));
         await WriteAsync(store, Records.Range(1, 1));
         var listings = 0;
-        mock.After = request => request.Query("prefix") == "topics/" && ++listings == 1
-            ? new TestResponse($$"""{"items": [{"name": "{{Series}}0000000001.json", "size": "9", "timeCreated": "2026-05-01T12:00:02Z"}]}""")
-            : null;
+        mock.After = request =>
+        {
+            if (request.Query("prefix") != "topics/")
+            {
+                return null;
+            }
+
+            listings++;
+            if (listings != 1)
+            {
+                return null;
+            }
+
+            return new TestResponse(
+                $$"""{"items": [{"name": "{{Series}}0000000001.json", "size": "9", "timeCreated": "2026-05-01T12:00:02Z"}]}""");
+        };
 
         Assert.Equal([0, 1], await new TestSource(store).ReadIdsAsync());
     }
@@ -149,18 +162,18 @@ public sealed class ObjectSourceTests(TestStores stores)
         var store = await stores.CreateAsync(TestStores.Google);
         (string, string?)[] byCity = [("partitioner.class", "FieldPartitioner"), ("partition.field.name", "city")];
         var source = new TestSource(store, ("restore.topics", "orders"));
-        await WriteAsync(store, [Of("orders", 0, 5, "Rome"), Of("orders", 0, 6, "Oslo")], byCity);
-        await WriteAsync(store, [Of("orders", 1, 7, "Rome")], byCity);
-        await WriteAsync(store, [Of("orders.old", 0, 8, "Rome")], byCity);
+        await WriteAsync(store, [CreateRecord("orders", 0, 5, "Rome"), CreateRecord("orders", 0, 6, "Oslo")], byCity);
+        await WriteAsync(store, [CreateRecord("orders", 1, 7, "Rome")], byCity);
+        await WriteAsync(store, [CreateRecord("orders.old", 0, 8, "Rome")], byCity);
 
         var read = await source.ReadAsync(tasks: 2);
         Assert.Equal([(0, 5L), (0, 6L), (1, 7L)],
             read.OrderBy(record => record.Partition).Select(record => (record.Partition!.Value, TestSource.IdOf(record))));
 
-        await WriteAsync(store, [Of("orders", 0, 4, "Bern")], byCity);
+        await WriteAsync(store, [CreateRecord("orders", 0, 4, "Bern")], byCity);
         Assert.Equal([4], await source.ReadIdsAsync());
 
-        static SinkRecord Of(string topic, int partition, long offset, string city) =>
+        static SinkRecord CreateRecord(string topic, int partition, long offset, string city) =>
             new(new RecordOrigin(topic, partition, offset), null, null, null, Records.Plain(offset, ("city", city)).Value, Records.Noon);
     }
 
@@ -193,7 +206,16 @@ public sealed class ObjectSourceTests(TestStores stores)
         (string, string?)[] whole = [("store.kafka.keys", "true"), ("store.kafka.headers", "true"), ("behavior.on.null.values", "write")];
         SinkRecord[] records = [(isTombstone ? Records.Of(0, null, null) : Records.Plain(0)) with { Headers = [new("source", null, "web")] }];
         var source = new TestSource(store);
-        mock.After = request => request.Method == "POST" && ++writes == written ? GcsMock.Error(400, "Lost.") : null;
+        mock.After = request =>
+        {
+            if (request.Method != "POST")
+            {
+                return null;
+            }
+
+            writes++;
+            return writes == written ? GcsMock.Error(400, "Lost.") : null;
+        };
         await Assert.ThrowsAsync<ConnectException>(() => WriteAsync(store, records, whole));
 
         var read = await source.ReadAsync();
@@ -229,14 +251,14 @@ public sealed class ObjectSourceTests(TestStores stores)
             ("format.class", "ByteArrayFormat"), ("store.kafka.keys", "true"), ("keys.format.class", "ByteArrayFormat"),
             ("gcs.compression.type", compression),
         ];
-        await WriteAsync(store, [Of(0, "first", "whole")], bytes);
-        await WriteAsync(store, [Of(1, key, value), .. Enumerable.Range(2, 4).Select(offset => Of(offset, "key", "value"))], bytes);
+        await WriteAsync(store, [CreateRecord(0, "first", "whole")], bytes);
+        await WriteAsync(store, [CreateRecord(1, key, value), .. Enumerable.Range(2, 4).Select(offset => CreateRecord(offset, "key", "value"))], bytes);
         var source = new TestSource(store);
 
         Assert.Equal("first"u8.ToArray(), Assert.Single(await source.ReadAsync(1)).Key);
         Assert.Contains("separator", (await Assert.ThrowsAsync<ConnectException>(() => source.ReadAsync(1))).Message, StringComparison.Ordinal);
 
-        static SinkRecord Of(int offset, string key, string value) =>
+        static SinkRecord CreateRecord(int offset, string key, string value) =>
             new(new RecordOrigin("orders", 0, offset), Schema.String, key, Schema.String, value, Records.Noon);
     }
 

@@ -36,7 +36,9 @@ internal sealed class RandomRecords(int seed, bool hasSchemas, bool hasTimes)
         var value = new Struct(schema) { ["id"] = id };
         Fill(value, 1);
         var origin = new RecordOrigin("orders", partition, offset);
-        return (new SinkRecord(origin, null, null, hasSchemas ? schema : null, hasSchemas ? value : WithoutSchema(value), Records.Noon), _isRisky);
+        var recordSchema = hasSchemas ? schema : null;
+        var recordValue = hasSchemas ? value : WithoutSchema(value);
+        return (new SinkRecord(origin, null, null, recordSchema, recordValue, Records.Noon), _isRisky);
     }
 
     private static object? WithoutSchema(object? value) => value switch

@@ -40,8 +40,8 @@ public sealed class RealOrganisationTests
             await Wait.UntilAsync(async () => (found = (await source.PollAsync()).FirstOrDefault(IsWanted)) is not null, () => $"the lead {name}");
             return found!.Key;
 
-            bool IsWanted(SourceRecord one) =>
-                one.Value is Struct read && Equals(read["LastName"], name) && Equals(read["_EventType"], "deleted") == isDeleted;
+            bool IsWanted(SourceRecord record) =>
+                record.Value is Struct read && Equals(read["LastName"], name) && Equals(read["_EventType"], "deleted") == isDeleted;
         }
     }
 

@@ -121,7 +121,8 @@ public class SalesforceSinkTests
         var lead = new Dictionary<object, object?> { ["LastName"] = name };
         if (eventType is not null)
         {
-            (lead["_EventType"], lead["_ObjectType"]) = (eventType, "Lead");
+            lead["_EventType"] = eventType;
+            lead["_ObjectType"] = "Lead";
         }
 
         foreach (var (field, value) in fields)

@@ -90,7 +90,9 @@ internal sealed class StandIn : IAsyncDisposable
             id ??= $"00Q{++_ids:D12}AAA";
             var time = new DateTimeOffset(2026, 1, 1, 0, 0, 0, TimeSpan.Zero).AddSeconds(second);
             var lead = Leads.GetValueOrDefault(id) ?? new() { ["Id"] = id, ["CreatedDate"] = time };
-            (lead["LastName"], lead["IsDeleted"], lead["SystemModstamp"]) = (name, isDeleted, time);
+            lead["LastName"] = name;
+            lead["IsDeleted"] = isDeleted;
+            lead["SystemModstamp"] = time;
             Leads[id] = lead;
             return id;
         }
@@ -183,18 +185,22 @@ internal sealed class StandIn : IAsyncDisposable
     private bool Verify(string[] parts)
     {
         using var claims = JsonDocument.Parse(System.Buffers.Text.Base64Url.DecodeFromChars(parts[1]));
-        return Key.VerifyData(
+        var isSigned = Key.VerifyData(
             Encoding.ASCII.GetBytes($"{parts[0]}.{parts[1]}"),
             System.Buffers.Text.Base64Url.DecodeFromChars(parts[2]),
             HashAlgorithmName.SHA256,
-            RSASignaturePadding.Pkcs1)
-            && (
-                claims.RootElement.GetProperty("iss").GetString(),
-                claims.RootElement.GetProperty("sub").GetString(),
-                claims.RootElement.GetProperty("aud").GetString()) == ("app",
-                "alice",
-                Address)
-            && DateTimeOffset.FromUnixTimeSeconds(claims.RootElement.GetProperty("exp").GetInt64()) > DateTimeOffset.UtcNow;
+            RSASignaturePadding.Pkcs1);
+        if (!isSigned)
+        {
+            return false;
+        }
+
+        var root = claims.RootElement;
+        var issuer = root.GetProperty("iss").GetString();
+        var subject = root.GetProperty("sub").GetString();
+        var audience = root.GetProperty("aud").GetString();
+        return (issuer, subject, audience) == ("app", "alice", Address)
+            && DateTimeOffset.FromUnixTimeSeconds(root.GetProperty("exp").GetInt64()) > DateTimeOffset.UtcNow;
     }
 
     private TestResponse NextPage(string locator)
@@ -237,11 +243,17 @@ internal sealed class StandIn : IAsyncDisposable
             _ => (object?)member.Value.GetString(),
         });
         Assert.All(fields.Keys, name => Assert.Contains(Fields, field => field.Name == name && field.IsWritable));
-        var id = externalId is not null
-            ? Leads.Values.FirstOrDefault(lead => Equals(lead.GetValueOrDefault(externalId), fields[externalId]))?["Id"] as string
-            : isNew
-            ? null
-            : record.GetProperty("id").GetString();
+        string? id = null;
+        if (externalId is not null)
+        {
+            var match = Leads.Values.FirstOrDefault(lead => Equals(lead.GetValueOrDefault(externalId), fields[externalId]));
+            id = match?["Id"] as string;
+        }
+        else if (!isNew)
+        {
+            id = record.GetProperty("id").GetString();
+        }
+
         if (!isNew && externalId is null && !Leads.ContainsKey(id!))
         {
             return Failure("INVALID_CROSS_REFERENCE_KEY", "invalid cross reference id");

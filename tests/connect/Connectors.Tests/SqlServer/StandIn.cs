@@ -205,21 +205,21 @@ internal sealed class StandIn : IDisposable
         foreach (var (instance, olds, news) in instances.Zip(before, ReadAll()))
         {
             // An update of keys is all its deletes, and then all its inserts.
-            var later = new List<Action>();
+            var deferredInserts = new List<Action>();
             foreach (var id in olds.Keys.Union(news.Keys))
             {
                 var old = olds.GetValueOrDefault(id);
                 var now = news.GetValueOrDefault(id);
                 var sequence = new Lsn((UInt128)(++_count)).ToBytes();
                 var changed = Enumerable.Range(0, instance.Columns.Count).Where(at => !Equals(old?[at], now?[at])).ToList();
-                if (old is null || now is null || changed.Exists(at => Is(at, Key)))
+                if (old is null || now is null || changed.Exists(at => HasFlag(at, Key)))
                 {
-                    Add(++_command, ChangePosition.Delete, old?.Select((value, at) => Is(at, Text) ? null : value));
-                    later.Add(() => Add(++_command, ChangePosition.Insert, now));
+                    Add(++_command, ChangePosition.Delete, old?.Select((value, at) => HasFlag(at, Text) ? null : value));
+                    deferredInserts.Add(() => Add(++_command, ChangePosition.Insert, now));
                 }
                 else if (changed.Count > 0)
                 {
-                    var kept = old.Select((value, at) => Is(at, Text) || (Is(at, Large) && !changed.Contains(at)) ? null : value);
+                    var kept = old.Select((value, at) => HasFlag(at, Text) || (HasFlag(at, Large) && !changed.Contains(at)) ? null : value);
                     Add(++_command, ChangePosition.BeforeUpdate, kept);
                     Add(_command, ChangePosition.AfterUpdate, now);
                 }
@@ -234,9 +234,9 @@ internal sealed class StandIn : IDisposable
                 }
             }
 
-            later.ForEach(add => add());
+            deferredInserts.ForEach(add => add());
 
-            bool Is(int column, int flag) => instance.Columns[column][flag] is 1L;
+            bool HasFlag(int column, int flag) => instance.Columns[column][flag] is 1L;
         }
 
         List<Dictionary<object, object[]>> ReadAll() => instances.ConvertAll(

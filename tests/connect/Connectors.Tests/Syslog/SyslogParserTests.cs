@@ -129,16 +129,28 @@ public class SyslogParserTests
         }
     }
 
-    /// <summary>The time stands there where the message has one.</summary>
+    /// <summary>Includes the time only if the message has one of its own.</summary>
     private static string Describe(Struct value)
     {
         var date = (DateTime)value["date"]!;
         var line = string.Join(
             '|', value["type"], $"{value["facility"]}.{value["level"]}", date == Received.UtcDateTime ? "" : date.ToString("s"), value["host"],
             value["tag"] ?? value["appName"], value["processId"], value["message"]);
-        line = value["messageId"] is string id ? $"{line}|{id}" : line;
-        return value["structuredData"] is IReadOnlyDictionary<object, object?> data
-            ? $"{line}|{string.Join(' ', data.Select(entry => $"{entry.Key}:{string.Join(',', ((IReadOnlyDictionary<object, object?>)entry.Value!).Select(pair => $"{pair.Key}={pair.Value}"))}"))}"
-            : line;
+        if (value["messageId"] is string id)
+        {
+            line = $"{line}|{id}";
+        }
+
+        if (value["structuredData"] is not IReadOnlyDictionary<object, object?> data)
+        {
+            return line;
+        }
+
+        var elements = data.Select(element =>
+        {
+            var parameters = (IReadOnlyDictionary<object, object?>)element.Value!;
+            return $"{element.Key}:{string.Join(',', parameters.Select(pair => $"{pair.Key}={pair.Value}"))}";
+        });
+        return $"{line}|{string.Join(' ', elements)}";
     }
 }
