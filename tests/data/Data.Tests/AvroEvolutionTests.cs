@@ -105,9 +105,8 @@ public sealed class AvroEvolutionTests
     }
 
     /// <summary>
-    /// Without the names of number types: of a union the judge takes the first branch that can hold a number, and this project, as the library for
-    /// Java,
-    /// the one of its type.
+    /// Omits the names of numeric union branches. Apache.Avro chooses the first branch that can hold a number, while
+    /// Milena, like the Java library, chooses the branch of the number's own type.
     /// </summary>
     private static string ValueOf(string json) => ValueOf(JsonDocument.Parse(json, new JsonDocumentOptions { MaxDepth = 1_000 }).RootElement);
 

@@ -5,7 +5,7 @@ using Milena.Schemas;
 
 namespace Milena.Data.Tests;
 
-/// <summary>Short forms of what the tests of data do all the time.</summary>
+/// <summary>Converts between JSON text and the binary data of a schema.</summary>
 internal static class Conversions
 {
     public static byte[] Write(this ParsedSchema schema, string json, params int[] messageIndexes)

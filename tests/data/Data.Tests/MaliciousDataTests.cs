@@ -3,7 +3,7 @@ using Milena.Support;
 
 namespace Milena.Data.Tests;
 
-/// <summary>A few bytes that claim to be much: refused before time or memory goes into them.</summary>
+/// <summary>Short data that declares huge sizes is rejected before it costs time or memory.</summary>
 public sealed class MaliciousDataTests
 {
     /// <summary>2^60 items, and of those that take no bytes.</summary>
@@ -84,7 +84,7 @@ public sealed class MaliciousDataTests
         var avroData = avro.Write(json);
         var protobufData = protobuf.Write(json);
         int[] indexes = [0];
-        // The first calls make what is kept, and compile.
+        // The first calls fill caches and run the JIT compiler.
         Assert.Equal(0, Allocation.Of(() => Assert.True(avro.IsData(avroData) & protobuf.IsData(protobufData, indexes))));
     }
 }

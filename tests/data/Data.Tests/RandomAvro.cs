@@ -69,10 +69,15 @@ internal sealed class RandomAvro(Random random)
                     fields.Clear();
                     Array.ForEach(moved, fields.Add);
                 }
-                else if (fields.Count > 0 && fields[random.Next(fields.Count)]!.AsObject() is var field && !field.ContainsKey("default"))
+                else if (fields.Count > 0)
                 {
-                    // The judge takes the default of a union for one of its first branch, which the change may replace.
-                    field["type"] = Widen(field["type"]!);
+                    var field = fields[random.Next(fields.Count)]!.AsObject();
+
+                    // Apache.Avro reads a union's default as a value of its first branch, which widening may replace.
+                    if (!field.ContainsKey("default"))
+                    {
+                        field["type"] = Widen(field["type"]!);
+                    }
                 }
 
                 break;

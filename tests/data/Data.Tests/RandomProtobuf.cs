@@ -22,12 +22,14 @@ internal sealed class RandomProtobuf(Random random)
         private static string Text(IReadOnlyList<Field> fields)
         {
             var members = fields.Where(field => field.Label == "oneof").Select(field => $"{field.Type} f{field.Number} = {field.Number};").ToList();
-            return string.Join(' ', fields.Where(field => field.Label != "oneof")
-                .Select(
-                    field => field.Label == "map"
-                        ? $"map<string, {field.Type}> f{field.Number} = {field.Number};"
-                        : $"{field.Label} {field.Type} f{field.Number} = {field.Number};"))
-                + (members.Count > 0 ? $" oneof o {{ {string.Join(' ', members)} }}" : "");
+            var text = string.Join(' ', fields.Where(field => field.Label != "oneof").Select(FormatField));
+            return members.Count > 0 ? $"{text} oneof o {{ {string.Join(' ', members)} }}" : text;
+        }
+
+        private static string FormatField(Field field)
+        {
+            var type = field.Label == "map" ? $"map<string, {field.Type}>" : $"{field.Label} {field.Type}";
+            return $"{type} f{field.Number} = {field.Number};";
         }
     }
 
@@ -40,8 +42,8 @@ internal sealed class RandomProtobuf(Random random)
         var data = new JsonObject();
         foreach (var field in fields.Where(_ => random.Next(4) > 0))
         {
-            if (depth > 3 && field.Type is "M" or "N"
-                || (field.Label == "oneof" && data.Any(member => fields.Any(other => other.Label == "oneof" && member.Key == $"f{other.Number}"))))
+            var isTooDeep = depth > 3 && field.Type is "M" or "N";
+            if (isTooDeep || (field.Label == "oneof" && IsOneofSet()))
             {
                 continue;
             }
@@ -56,6 +58,9 @@ internal sealed class RandomProtobuf(Random random)
         }
 
         return data;
+
+        bool IsOneofSet() =>
+            data.Any(member => fields.Any(other => other.Label == "oneof" && member.Key == $"f{other.Number}"));
     }
 
     private JsonNode? Value(Schema schema, string type, int depth) => type switch

@@ -6,7 +6,7 @@ using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
 
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
-/// <summary>What clients hear when the cluster cannot do what the registry needs.</summary>
+/// <summary>The errors that clients get when the cluster cannot serve the registry.</summary>
 [Trait("Set", "Full")]
 public sealed class ClusterFailureTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {

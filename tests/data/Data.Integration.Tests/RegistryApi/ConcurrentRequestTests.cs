@@ -13,7 +13,7 @@ using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
 
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
-/// <summary>Requests share what the registry asks and writes, and are served as if each had come alone.</summary>
+/// <summary>Concurrent requests share the registry's broker calls, and are served as if each had come alone.</summary>
 public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture<MilenaFixture>, IAsyncLifetime
 {
     private const int Many = 50;
@@ -147,7 +147,8 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
         {
             begun.TrySetResult();
             await released.Task;
-            if (++calls == 1)
+            calls++;
+            if (calls == 1)
             {
                 throw new TimeoutException();
             }
@@ -196,7 +197,12 @@ public sealed class ConcurrentRequestTests(MilenaFixture milena) : IClassFixture
     }
 
     /// <returns>Completes when a response is held.</returns>
-    private Task Hold(ApiKey key) => (_held[key] = (NewSignal(), NewSignal())).Item1.Task.InTime();
+    private Task Hold(ApiKey key)
+    {
+        var reached = NewSignal();
+        _held[key] = (reached, NewSignal());
+        return reached.Task.InTime();
+    }
 
     private void Release(ApiKey key) => _held[key].Released.TrySetResult();
 

@@ -55,7 +55,8 @@ public sealed class ConfluentCompatibilityTests(MilenaFixture milena) : IClassFi
         (await registry.DeleteAsync("/contexts/.test")).AssertError(42211);
         await registry.DeleteAsync("/subjects/:.test:users");
         await registry.DeleteAsync("/subjects/:.test:users?permanent=true");
-        Assert.Equal((204, ""), (await registry.DeleteAsync("/contexts/.test") is var response ? response.Status : 0, response.Text));
+        var response = await registry.DeleteAsync("/contexts/.test");
+        Assert.Equal((204, ""), (response.Status, response.Text));
         Assert.Equal(["."], (await registry.GetAsync("/contexts")).Texts);
         (await registry.GetAsync("/contexts/a%3Ab/subjects/users/versions")).AssertError(400);
     }

@@ -5,7 +5,7 @@ using static Milena.Data.Integration.Tests.RegistryApi.RegistryInTest;
 
 namespace Milena.Data.Integration.Tests.RegistryApi;
 
-/// <summary>Scripts send responds back, load balancers ask for headers alone, and people read messages and logs.</summary>
+/// <summary>Scripts reuse responses as requests, load balancers send HEAD, and people read messages and logs.</summary>
 public sealed class HttpConventionTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
     [Fact]

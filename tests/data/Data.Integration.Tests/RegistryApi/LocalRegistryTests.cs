@@ -39,12 +39,13 @@ public sealed class LocalRegistryTests(MilenaFixture milena) : IClassFixture<Mil
         var guid = (await registry.Schemas.RegisterAsync("users", User)).Guid!.Value;
         await registry.Schemas.GetAsync(1);
         ValueTask<RegisteredSchema> byId = default, bySubject = default, byGuid = default;
-        Assert.Equal(
-            0,
-            Allocation.Of(
-                () =>
-                    (byId, bySubject, byGuid) = (
-                        registry.Schemas.GetAsync(1), registry.Schemas.GetAsync(1, "users"), registry.Schemas.GetAsync(guid))));
+        var allocatedBytes = Allocation.Of(() =>
+        {
+            byId = registry.Schemas.GetAsync(1);
+            bySubject = registry.Schemas.GetAsync(1, "users");
+            byGuid = registry.Schemas.GetAsync(guid);
+        });
+        Assert.Equal(0, allocatedBytes);
         Assert.True(byId.IsCompletedSuccessfully && bySubject.IsCompletedSuccessfully && byGuid.IsCompletedSuccessfully);
         Assert.Equal((await byId, await byId), (await bySubject, await byGuid));
     }

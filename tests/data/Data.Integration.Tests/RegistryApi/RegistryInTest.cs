@@ -25,7 +25,7 @@ internal sealed class RegistryInTest : IAsyncDisposable
         _server = server;
         Topic = topic;
         Http = new HttpClient { BaseAddress = server.Address, Timeout = Wait.Timeout };
-        // Ask as an old Java client does, whose responds are short enough to be compared as text.
+        // Old Java clients get responses that are short enough to be compared as text.
         Http.DefaultRequestHeaders.UserAgent.ParseAdd("Java/1.8.0_202");
     }
 
@@ -47,7 +47,7 @@ internal sealed class RegistryInTest : IAsyncDisposable
         MilenaTestBroker broker, string? topic = null, RegistryOptions? options = null, ILoggerFactory? logs = null)
     {
         topic ??= $"_schemas-{Guid.NewGuid():N}";
-        // As a node does: a topic that is asked for does not come to be.
+        // As in a node, a metadata request does not create the topic.
         var client = broker.CreateClient(new ClientOptions { AllowTopicCreation = false });
         options = (options ?? WithoutTimeouts) with { Topic = topic };
         return new RegistryInTest(client, await RegistryServer.StartAsync(new IPEndPoint(IPAddress.Loopback, 0), client, options, logs), topic);
@@ -82,8 +82,21 @@ internal sealed class RegistryInTest : IAsyncDisposable
 
     /// <summary>An Avro record.</summary>
     /// <param name="fields">Each as JSON, or as <c>name:type</c>.</param>
-    public static string Record(string name, params string[] fields) =>
-        $$"""{"type":"record","name":"{{name}}","fields":[{{string.Join(',', fields.Select(field => field.StartsWith('{') ? field : $$"""{"name":"{{field.Split(':')[0]}}","type":"{{field.Split(':')[1]}}"}"""))}}]}""";
+    public static string Record(string name, params string[] fields)
+    {
+        return $$"""{"type":"record","name":"{{name}}","fields":[{{string.Join(',', fields.Select(FormatField))}}]}""";
+
+        static string FormatField(string field)
+        {
+            if (field.StartsWith('{'))
+            {
+                return field;
+            }
+
+            var parts = field.Split(':');
+            return $$"""{"name":"{{parts[0]}}","type":"{{parts[1]}}"}""";
+        }
+    }
 
     public async ValueTask DisposeAsync()
     {

@@ -191,8 +191,15 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
         return (int)(await registry.PostAsync($"/subjects/{subject}/versions", body)).Json["id"]!;
     }
 
-    private RegistryMirror Connect() =>
-        (_mirrors = _mirrors is [] ? [new(_own.Local, new HttpClient(_link) { BaseAddress = _source.Http.BaseAddress })] : _mirrors)[0];
+    private RegistryMirror Connect()
+    {
+        if (_mirrors is [])
+        {
+            _mirrors = [new(_own.Local, new HttpClient(_link) { BaseAddress = _source.Http.BaseAddress })];
+        }
+
+        return _mirrors[0];
+    }
 
     private Task<IReadOnlyList<SchemaNote>> CopyAsync() => Connect().CopyAsync(_ => true, null, default);
 
@@ -211,9 +218,17 @@ public sealed class RegistryMirrorTests(MilenaFixture milena) : IClassFixture<Mi
                 Writes++;
             }
 
-            return IsDown ? throw new HttpRequestException("Connection refused")
-                : !ListsSchemas && request.RequestUri!.AbsolutePath == "/schemas" ? Task.FromResult(new HttpResponseMessage(HttpStatusCode.NotFound))
-                : base.SendAsync(request, cancellationToken);
+            if (IsDown)
+            {
+                throw new HttpRequestException("Connection refused");
+            }
+
+            if (!ListsSchemas && request.RequestUri!.AbsolutePath == "/schemas")
+            {
+                return Task.FromResult(new HttpResponseMessage(HttpStatusCode.NotFound));
+            }
+
+            return base.SendAsync(request, cancellationToken);
         }
     }
 }

@@ -65,8 +65,14 @@ public sealed class Http2Tests(MilenaFixture milena) : IClassFixture<MilenaFixtu
         {
             await using var source = _pieces.AsStream();
             var piece = new byte[1024];
-            while (await source.ReadAsync(piece) is var count and > 0)
+            while (true)
             {
+                var count = await source.ReadAsync(piece);
+                if (count <= 0)
+                {
+                    break;
+                }
+
                 await stream.WriteAsync(piece.AsMemory(0, count));
                 await stream.FlushAsync();
             }

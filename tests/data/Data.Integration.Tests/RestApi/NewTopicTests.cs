@@ -22,20 +22,21 @@ public sealed class NewTopicTests(MilenaFixture milena) : IClassFixture<MilenaFi
         var transport = new WatchedTransport { Responded = (key, _) => key == ApiKey.Produce ? HoldAsync() : Task.CompletedTask };
         await using var rest = await RestInTest.StartAsync(milena.Broker, options, MilenaClient.Connect(transport, milena.Broker.BootstrapServers));
         var cluster = (string)(await rest.GetAsync("/v3/clusters")).Expect(200)["data"]![0]!["cluster_id"]!;
-        var older = await LateAsync(
+        var older = await SendWithDelayedResponseAsync(
             () => rest.PostAsync($"/topics/{RestV2.NewName("late")}", RestV2.Parse("""{"records":[{"value":1}]}"""), RestV2.Json));
         Assert.Equal(0, (int?)older.Expect(200)["offsets"]![0]!["offset"]);
-        var newer = await LateAsync(
+        var newer = await SendWithDelayedResponseAsync(
             () =>
                 rest.PostAsync(
                     $"/v3/clusters/{cluster}/topics/{RestV2.NewName("late")}/records",
                     new JsonObject { ["value"] = RestV2.Parse("""{"type":"JSON","data":1}""") }));
         Assert.Equal(0, (int?)newer.Expect(200)["offset"]);
 
-        async Task<T> LateAsync<T>(Func<Task<T>> ask)
+        async Task<T> SendWithDelayedResponseAsync<T>(Func<Task<T>> send)
         {
-            (asked, released) = (NewSignal(), NewSignal());
-            var response = ask();
+            asked = NewSignal();
+            released = NewSignal();
+            var response = send();
             await asked.Task.InTime();
             time.Advance(2 * options.CreationTimeout);
             released.SetResult();

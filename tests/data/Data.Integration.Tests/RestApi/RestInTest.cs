@@ -21,7 +21,7 @@ internal sealed class RestInTest : IAsyncDisposable
         Http = new HttpClient { BaseAddress = server.Address, Timeout = Wait.Timeout };
     }
 
-    /// <summary>The way around the proxy: the test looks there what HTTP has done, and prepares what HTTP is to show.</summary>
+    /// <summary>Bypasses the proxy, so that a test can prepare data and check the effects of HTTP requests.</summary>
     public MilenaClient Client { get; }
 
     public HttpClient Http { get; }

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 
 namespace Milena.Data.Integration.Tests.RestApi;
 
-/// <summary>Takes every line, as the node's log does: ASP.NET Core works otherwise where nothing is logged.</summary>
+/// <summary>Formats and discards log lines, because ASP.NET Core behaves differently when logging is off.</summary>
 internal sealed class UnreadLogs : ILoggerProvider, ILogger
 {
     public ILogger CreateLogger(string categoryName) => this;

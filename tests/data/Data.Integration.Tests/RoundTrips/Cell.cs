@@ -111,16 +111,23 @@ internal sealed record Cell(Shape Shape, Format Format, string Topic)
             _ => [],
         };
         var messages = Row.Levels.Where(level => level.Kind == Kind.Struct)
-            .Select(level => $"message {NameOf(level)} {{ {ProtobufOf(level.Inner!)} V = 1{OptionsOf(level.Inner!)}; int32 Z = 2; }}\n");
+            .Select(level => $"message {NameOf(level)} {{ {ProtobufOf(level.Inner!)} V = 1{FormatFieldOptions(level.Inner!)}; int32 Z = 2; }}\n");
         return $"syntax = \"proto3\";\n{string.Concat(imports.Select(file => $"import \"{file}.proto\";\n"))}{string.Concat(messages)}"
             + $"enum Colour {{ {string.Concat(Shape.Symbols.Select((symbol, number) => $"{symbol} = {number}; "))}}}\n";
 
-        static string OptionsOf(Shape field) => (field.Kind == Kind.Struct ? field : field.Inner ?? field) is { Kind: Kind.Decimal } number
-            ? $$"""
+        static string FormatFieldOptions(Shape field)
+        {
+            var type = field.Kind == Kind.Struct ? field : field.Inner ?? field;
+            if (type is not { Kind: Kind.Decimal } number)
+            {
+                return "";
+            }
+
+            return $$"""
                 [(confluent.field_meta) = {
                   params: [{ key: "precision", value: "{{number.Precision}}" }, { key: "scale", value: "{{number.Scale}}" }] }]
-                """
-            : "";
+                """;
+        }
     }
 
     private static string ProtobufOf(Shape shape) => shape.Kind switch

@@ -57,5 +57,13 @@ internal sealed record Shape(Kind Kind, Shape? Inner = null, int Precision = 0, 
     /// <summary>The shape of a member of this map or struct.</summary>
     public Shape Of(string member) => Kind == Kind.Struct && member == "Z" ? Int32 : Inner!;
 
-    public override string ToString() => Kind == Kind.Decimal ? $"Decimal({Precision},{Scale})" : Inner is null ? $"{Kind}" : $"{Kind}<{Inner}>";
+    public override string ToString()
+    {
+        if (Kind == Kind.Decimal)
+        {
+            return $"Decimal({Precision},{Scale})";
+        }
+
+        return Inner is null ? $"{Kind}" : $"{Kind}<{Inner}>";
+    }
 }

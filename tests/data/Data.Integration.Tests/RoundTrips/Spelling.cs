@@ -63,8 +63,7 @@ internal static class Spelling
     /// <summary>The fields of the message that Protobuf has for a decimal, date or time.</summary>
     public static (int Number, string Name, object Value)[] MessageOf(Shape leaf, object value) => (leaf.Kind, value) switch
     {
-        (Kind.Date, long days) when CivilOf(days) is var (year, date) =>
-            [(1, "year", year), (2, "month", (long)date.Month), (3, "day", (long)date.Day)],
+        (Kind.Date, long days) => GetDateFields(days),
         (Kind.Time, long ms) =>
             [(1, "hours", ms / 3_600_000), (2, "minutes", ms / 60_000 % 60), (3, "seconds", ms / 1000 % 60), (4, "nanos", ms % 1000 * 1_000_000)],
         (Kind.Timestamp, long ms) => [(1, "seconds", Split(ms, 1000).Whole), (2, "nanos", Split(ms, 1000).Left * 1_000_000)],
@@ -84,6 +83,12 @@ internal static class Spelling
         (Kind.Timestamp, long ms) => DateTime.UnixEpoch.AddTicks(ms * TimeSpan.TicksPerMillisecond),
         _ => value,
     };
+
+    private static (int Number, string Name, object Value)[] GetDateFields(long days)
+    {
+        var (year, date) = CivilOf(days);
+        return [(1, "year", year), (2, "month", (long)date.Month), (3, "day", (long)date.Day)];
+    }
 
     private static string DateText(long days)
     {

@@ -42,7 +42,8 @@ public sealed class TestNode : IAsyncLifetime
             [new SchemasModule(), new RegistryModule(), new RestModule(), new SqlModule()],
             1, "--registry-listen", AnyPort, "--rest-listen", AnyPort, "--sql-listen", AnyPort,
             "--set", $"ksql.server.command.response.timeout.ms={Wait.Timeout.TotalMilliseconds}");
-        (Client, Registry) = (Running.CreateClient(), new SchemaRegistryClient($"{Running.AddressOf(RegistryModule.Port)}"));
+        Client = Running.CreateClient();
+        Registry = new SchemaRegistryClient($"{Running.AddressOf(RegistryModule.Port)}");
         // Each way registers a schema of its own under the topic's subject.
         using var none = new StringContent("""{"compatibility":"NONE"}""", Encoding.UTF8, "application/json");
         (await Http.PutAsync(new Uri(Running.AddressOf(RegistryModule.Port)!, "config"), none)).EnsureSuccessStatusCode();
@@ -82,9 +83,17 @@ public sealed class TestNode : IAsyncLifetime
         cell.HasSchema ? await Registry.RegisterAsync($"{cell.Topic}-value", cell.Definition) : null;
 
     /// <summary>Puts the id of the cell's schema before data.</summary>
-    internal async Task<byte[]> FramedAsync(Cell cell, byte[] data) => await SchemaAsync(cell) is { Id: var id }
-        ? [0, .. Confluent.Kafka.Serializers.Int32.Serialize(id, default), .. new byte[cell.Format == Format.Protobuf ? 1 : 0], .. data]
-        : data;
+    internal async Task<byte[]> FramedAsync(Cell cell, byte[] data)
+    {
+        if (await SchemaAsync(cell) is not { } schema)
+        {
+            return data;
+        }
+
+        var schemaId = Confluent.Kafka.Serializers.Int32.Serialize(schema.Id, default);
+        var messageIndexes = new byte[cell.Format == Format.Protobuf ? 1 : 0];
+        return [0, .. schemaId, .. messageIndexes, .. data];
+    }
 
     internal async Task<List<ShownRecord>> ShowAsync(Cell cell, PartFormat format) => await new TopicReader(Client, Registry)
         .StreamAsync(new RecordQuery(cell.Topic) { Start = RecordStart.Oldest, ValueFormat = format, MaxRecords = int.MaxValue }, false)

@@ -63,16 +63,20 @@ internal static partial class Trees
             (Kind.Map, Dictionary<string, object?> one, Dictionary<string, object?> other) when !one.Keys.ToHashSet().SetEquals(other.Keys) => false,
             (_, Dictionary<string, object?> one, Dictionary<string, object?>) =>
                 one.All(member => AreSame(shape.Inner is null ? shape : shape.Of(member.Key), member.Value, got.At(member.Key))),
-            // UTF-8 has no half characters. Java writes a request mark for one, and .NET the replacement character.
+            // UTF-8 has no unpaired surrogates. Java writes a question mark for one, and .NET the replacement character.
             (_, Samples.HalfAnEmoji, _) => got is Samples.HalfAnEmoji or "cut ?" or "cut \ufffd",
             (_, float, Number number) => Json(wanted) == Json(float.Parse(number.Text, CultureInfo.InvariantCulture)),
             (_, double, Number number) => Json(wanted) == Json(double.Parse(number.Text, CultureInfo.InvariantCulture)),
-            (_, BigDecimal one, Number number) =>
-                BigDecimal.Parse(number.Text) is var other && Math.Max(one.Scale, other.Scale) is var scale
-                    && one.WithScale(scale) == other.WithScale(scale),
+            (_, BigDecimal expected, Number number) => AreNumericallyEqual(expected, BigDecimal.Parse(number.Text)),
             (_, decimal one, decimal other) => one == other,
             _ => Json(wanted) == Json(got),
         };
+    }
+
+    private static bool AreNumericallyEqual(BigDecimal left, BigDecimal right)
+    {
+        var scale = Math.Max(left.Scale, right.Scale);
+        return left.WithScale(scale) == right.WithScale(scale);
     }
 
     private static object? Of(JsonElement json) => json.ValueKind switch

@@ -70,20 +70,20 @@ internal sealed partial class Trial(TestNode node, Cell cell)
         }
     }
 
-    private void Judge(Way way, object? row, object? got, Way writer, bool isWriting)
+    private void Judge(Way way, object? row, object? actual, Way writer, bool isWriting)
     {
-        var wanted = Spell(row, way.Shown);
-        var beyond = cell.Row.LeavesOf(row).FindAll(leaf =>
+        var expected = Spell(row, way.Shown);
+        var unsupportedLeaves = cell.Row.LeavesOf(row).FindAll(leaf =>
             cell.Lacks(leaf.Shape, leaf.Value) || way.Lacks(cell, leaf.Shape, leaf.Value) || (isWriting && leaf.Value is Samples.HalfAnEmoji));
-        var fault = got switch
+        var fault = actual switch
         {
             Unjudged => null,
             Exception e => $"{e.GetType().Name}: {e.Message} {e.StackTrace?.Split('\n').FirstOrDefault(line => line.Contains(":line"))?.Trim()}",
-            Rejection error when beyond.Count == 0 => $"refused: {error.Message ?? "the row is left out"}",
-            Rejection { Message: { } message } when !beyond.Exists(leaf => Names(message, leaf.Shape, leaf.Value)) => $"names no value: {message}",
+            Rejection error when unsupportedLeaves.Count == 0 => $"refused: {error.Message ?? "the row is left out"}",
+            Rejection { Message: { } message } when !unsupportedLeaves.Exists(leaf => Names(message, leaf.Shape, leaf.Value)) => $"names no value: {message}",
             Rejection => null,
-            _ when wanted is OverflowException => $"got {Cut(got)} in place of an error",
-            _ => Trees.AreSame(cell.Row, wanted, got) ? null : $"got {Cut(got)} in place of {Cut(wanted)}",
+            _ when expected is OverflowException => $"got {Cut(actual)} in place of an error",
+            _ => Trees.AreSame(cell.Row, expected, actual) ? null : $"got {Cut(actual)} in place of {Cut(expected)}",
         };
         if (fault is not null)
         {

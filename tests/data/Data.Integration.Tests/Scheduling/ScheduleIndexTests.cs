@@ -38,7 +38,7 @@ public sealed class ScheduleIndexTests : IDisposable
             // The first round is a load with more long keys than the index keeps in memory.
             for (var fetch = round == 0 ? 100 : random.Next(3); fetch > 0; fetch--)
             {
-                _index.Add([.. Enumerable.Range(0, random.Next(300)).Select(_ => Change(random.Next(Keys)))]);
+                _index.Add([.. Enumerable.Range(0, random.Next(300)).Select(_ => MakeRandomChange(random.Next(Keys)))]);
             }
 
             _index.Merge();
@@ -61,7 +61,7 @@ public sealed class ScheduleIndexTests : IDisposable
                 model[number] = (schedule, retryMs);
                 if (random.Next(2) == 0)
                 {
-                    _index.Add([Change(number)]);
+                    _index.Add([MakeRandomChange(number)]);
                     _index.Merge();
                     Assert.False(_index.Contains(schedule));
                 }
@@ -74,7 +74,7 @@ public sealed class ScheduleIndexTests : IDisposable
 
         Assert.True(scrubs > 1);
 
-        (byte[], Schedule?) Change(int number)
+        (byte[], Schedule?) MakeRandomChange(int number)
         {
             var key = new byte[1000];
             BinaryPrimitives.WriteInt32LittleEndian(key, number);

@@ -141,7 +141,7 @@ public sealed class SchedulerModelTests
     private static (WatchedTransport Transport, Task Killed) Doomed(int requests, bool isResponseLost, bool survives)
     {
         var killed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        void Pass(ApiKey key, bool counts)
+        void CountOrFailRequest(ApiKey key, bool counts)
         {
             if (counts && key is ApiKey.Produce or ApiKey.EndTxn && Interlocked.Decrement(ref requests) == 0)
             {
@@ -156,8 +156,8 @@ public sealed class SchedulerModelTests
 
         var transport = new WatchedTransport
         {
-            Asking = (key, _) => Pass(key, counts: !isResponseLost),
-            Responded = (key, _) => Task.Run(() => Pass(key, counts: isResponseLost)),
+            Asking = (key, _) => CountOrFailRequest(key, counts: !isResponseLost),
+            Responded = (key, _) => Task.Run(() => CountOrFailRequest(key, counts: isResponseLost)),
         };
         return (transport, killed.Task);
     }

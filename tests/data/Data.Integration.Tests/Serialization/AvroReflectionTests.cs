@@ -156,7 +156,7 @@ public sealed class AvroReflectionTests
     [Fact]
     public void A_schema_that_does_not_fit_costs_little()
     {
-        // Each record leads to the next one twice, and none fits in the end: without a memory, the work would double with each.
+        // Each record refers to the next one twice, and none fits. Without memoization, each would double the work.
         const int count = 60;
         var records = Enumerable.Range(0, count).Select(i => $$$"""
             {"type":"record","name":"R{{{i}}}","fields":[{"name":"Next","type":["null","R{{{(i + 1) % count}}}"]},

@@ -24,7 +24,8 @@ public sealed class ConfluentSerializerTests(MilenaFixture milena) : IClassFixtu
     public async Task InitializeAsync()
     {
         _server = await RegistryInTest.StartAsync(milena.Broker);
-        (_registry, _confluent) = (new(_server.Url), new(new SchemaRegistryConfig { Url = _server.Url }));
+        _registry = new(_server.Url);
+        _confluent = new(new SchemaRegistryConfig { Url = _server.Url });
     }
 
     public async Task DisposeAsync()

@@ -278,7 +278,8 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     {
         var first = Rule();
         var second = Rule("ENCRYPT_BY_OWNER", parameter: ("encrypt.owner.field", "Mail"));
-        (second["name"], second["tags"]) = ("forget", new JsonArray("OWN"));
+        second["name"] = "forget";
+        second["tags"] = new JsonArray("OWN");
         var body = RegistryInTest.Body(RegistryInTest.Record("Note", "Text:string", "Mail:string"));
         body["metadata"] = JsonNode.Parse("""{"tags":{"**Mail":["PII"],"**Text":["OWN"]}}""");
         body["ruleSet"] = new JsonObject { ["domainRules"] = new JsonArray(first, second) };
@@ -408,9 +409,9 @@ public sealed class FieldEncryptionTests(MilenaFixture milena) : IClassFixture<M
     private static JsonObject Rule(string type = "ENCRYPT", string onFailure = "ERROR", (string Name, string Value)? parameter = null)
     {
         var parameters = new JsonObject { ["encrypt.kek.name"] = "people", ["encrypt.kms.type"] = "local-kms", ["encrypt.kms.key.id"] = "mykey" };
-        if (parameter is var (name, value))
+        if (parameter is { } extra)
         {
-            parameters[name] = value;
+            parameters[extra.Name] = extra.Value;
         }
 
         return new() { ["name"] = "hide", ["type"] = type, ["tags"] = new JsonArray("PII"), ["params"] = parameters, ["onFailure"] = onFailure };

@@ -109,15 +109,15 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
         using var handler = new Handler((_, cancellation) => response(cancellation));
         using var registry = new SchemaRegistryClient(
             "http://registry/api/", new SchemaRegistryOptions { Handler = handler, Retries = 1, RetryBackoff = TimeSpan.Zero });
-        await FailsAsync("GET http://registry/api/schemas/ids/1 got a response that no schema registry gives: <html>Welcome</html>");
+        await AssertFailsAsync("GET http://registry/api/schemas/ids/1 got a response that no schema registry gives: <html>Welcome</html>");
         response = _ => Task.FromResult(Json("{}"));
-        await FailsAsync("without a schema");
+        await AssertFailsAsync("without a schema");
         response = _ => Task.FromResult(Json("""{"schema":"{\"type\":\"strong\"}"}"""));
-        await FailsAsync("strong", 42201);
+        await AssertFailsAsync("strong", 42201);
         response = _ => Task.FromResult(Json("Bad Gateway", HttpStatusCode.BadGateway));
-        await FailsAsync("status 502");
+        await AssertFailsAsync("status 502");
         response = async cancellation => await Task.Delay(Timeout.Infinite, cancellation).ContinueWith(_ => Json(Response), cancellation);
-        // The others are to have their response in time, however slow the machine is.
+        // Only this client has a short timeout, so that the other calls do not time out on a slow machine.
         using var shortTimeout = new SchemaRegistryClient(
             "http://registry/api/",
             new SchemaRegistryOptions
@@ -127,13 +127,13 @@ public sealed class RegistryClientTests(MilenaFixture milena) : IClassFixture<Mi
                 RetryBackoff = TimeSpan.Zero,
                 RequestTimeout = TimeSpan.FromMilliseconds(50)
             });
-        await FailsAsync("has not responded within 0.05 s", client: shortTimeout);
+        await AssertFailsAsync("has not responded within 0.05 s", client: shortTimeout);
         response = _ => throw new HttpRequestException("Connection refused");
-        await FailsAsync("The schema registry http://registry/api cannot be reached: Connection refused");
+        await AssertFailsAsync("The schema registry http://registry/api cannot be reached: Connection refused");
         response = _ => Task.FromResult(Json(Response));
         Assert.Equal(1, (await registry.GetAsync(1)).Id);
 
-        async Task FailsAsync(string cause, int code = 0, SchemaRegistryClient? client = null)
+        async Task AssertFailsAsync(string cause, int code = 0, SchemaRegistryClient? client = null)
         {
             var error = await Assert.ThrowsAsync<RegistryException>(async () => await (client ?? registry).GetAsync(1));
             Assert.Contains(cause, error.Message, StringComparison.Ordinal);

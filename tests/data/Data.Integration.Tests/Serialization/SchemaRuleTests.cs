@@ -51,7 +51,8 @@ public sealed class SchemaRuleTests(MilenaFixture milena) : IClassFixture<Milena
 
         await using var consumer = Client.CreateConsumer<int, Payment>(["payments"], group: null, values: _registry.Avro<Payment>());
         Assert.Equal("Alice", (await consumer.NextAsync(_deadline)).Value!.Payer);
-        Assert.Equal((1, 1L), ((await consumer.NextAsync(_deadline)) is var second ? (second.Key, second.Offset) : default));
+        var second = await consumer.NextAsync(_deadline);
+        Assert.Equal((1, 1L), (second.Key, second.Offset));
     }
 
     [Fact]

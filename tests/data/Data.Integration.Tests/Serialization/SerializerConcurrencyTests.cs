@@ -12,12 +12,12 @@ public sealed class SerializerConcurrencyTests
     [Fact]
     public async Task Data_is_read_with_its_own_schema_also_when_other_data_is_read_meanwhile()
     {
-        using var handler = new Handler(
-            (request, _) =>
-                Task.FromResult(
-                    Respond(
-                        Schema(
-                            request.RequestUri!.AbsolutePath.EndsWith("/1", StringComparison.Ordinal) ? ["First", "Second"] : ["Second", "First"]))));
+        using var handler = new Handler((request, _) =>
+        {
+            var isFirstId = request.RequestUri!.AbsolutePath.EndsWith("/1", StringComparison.Ordinal);
+            var schema = isFirstId ? Schema("First", "Second") : Schema("Second", "First");
+            return Task.FromResult(Respond(schema));
+        });
         using var registry = new SchemaRegistryClient("http://registry", new SchemaRegistryOptions { Handler = handler });
         var serde = (IRecordSerde<Pair>)registry.Avro<Pair>();
         byte[] one = [0, 0, 0, 0, 1, 2, 4], other = [0, 0, 0, 0, 2, 2, 4];
@@ -55,8 +55,15 @@ public sealed class SerializerConcurrencyTests
     public async Task After_a_registry_has_failed_the_next_record_asks_it_again()
     {
         var isDown = true;
-        using var handler = new Handler(
-            (_, _) => isDown ? throw new HttpRequestException("Connection refused") : Task.FromResult(Respond(Schema("First", "Second"))));
+        using var handler = new Handler((_, _) =>
+        {
+            if (isDown)
+            {
+                throw new HttpRequestException("Connection refused");
+            }
+
+            return Task.FromResult(Respond(Schema("First", "Second")));
+        });
         using var registry = new SchemaRegistryClient("http://registry", new SchemaRegistryOptions { Handler = handler, Retries = 0 });
         var serde = registry.Avro<Pair>();
         await Assert.ThrowsAsync<RegistryException>(() => serde.WriteAsync(new(1, 2)));
@@ -72,7 +79,7 @@ public sealed class SerializerConcurrencyTests
     private static HttpResponseMessage Respond(string schema) =>
         new() { Content = new StringContent(new System.Text.Json.Nodes.JsonObject { ["id"] = 7, ["schema"] = schema }.ToJsonString()) };
 
-    /// <summary>No headers. When a reader first looks for one, something else happens, as another thread could do it.</summary>
+    /// <summary>Empty headers that run an action when they are first read, to simulate another thread.</summary>
     private sealed class Meanwhile(Action act) : IReadOnlyList<KeyValuePair<string, byte[]?>>
     {
         public bool IsOver { get; private set; }

@@ -195,7 +195,11 @@ public sealed class SerializerValidationTests(MilenaFixture milena) : IClassFixt
 
     public sealed class Route
     {
-        public Route(string text) => (Text, Stops) = (text, [.. text.Split(' ').Select(name => new Stop(this) { Name = name })]);
+        public Route(string text)
+        {
+            Text = text;
+            Stops = [.. text.Split(' ').Select(name => new Stop(this) { Name = name })];
+        }
 
         public string Text { get; }
 

@@ -5,7 +5,7 @@ using Milena.Testing;
 
 namespace Milena.Data.Integration.Tests.RestApi.V2;
 
-/// <summary>What users of consumer instances have met elsewhere, and must not meet here.</summary>
+/// <summary>Consumer instances are free of the problems that are known from other REST proxies.</summary>
 [Trait("Set", "Full")]
 public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<MilenaFixture>
 {
@@ -69,7 +69,7 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
         await Wait.UntilAsync(
             async () => (await rest.GetAsync($"{busy}/assignments")).Json["partitions"]!.AsArray().Count == 1,
             expected: "the second instance has one of two partitions");
-        // Each hears of its share by itself.
+        // Each member receives its assignment independently.
         await Wait.UntilAsync(
             async () => (await rest.GetAsync($"{idle}/assignments")).Json["partitions"]!.AsArray().Count == 1,
             expected: "the first instance has the other one");
@@ -110,7 +110,7 @@ public sealed class ConsumerInstanceTests(MilenaFixture milena) : IClassFixture<
             milena.Broker.NextChangeAsync,
             async () => (await milena.Broker.Client.Admin.DescribeGroupAsync(group)).Members.Count == 0, expected: "the instance has left its group");
         (await rest.GetAsync($"{instance}/records")).AssertError(40403);
-        // Its client never came back for more, and may have failed with the record in its hands.
+        // Its client never polled again, and may have failed before it processed the record.
         Assert.Equal(["0"], (await rest.ReadAsync(await rest.SubscribeAsync(group, topic), 1)).Values());
     }
 

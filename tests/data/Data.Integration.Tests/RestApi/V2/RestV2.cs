@@ -45,8 +45,12 @@ internal static class RestV2
     }
 
     /// <summary>Writes JSON values, one record each.</summary>
-    public static async Task SendAsync(this RestInTest rest, string topic, params string[] values) =>
-        (await rest.PostAsync($"/topics/{topic}", Parse($$"""{"records":[{{string.Join(',', values.Select(value => $$"""{"value":{{value}}}"""))}}]}"""), Json)).Expect(200);
+    public static async Task SendAsync(this RestInTest rest, string topic, params string[] values)
+    {
+        var records = string.Join(',', values.Select(value => $$"""{"value":{{value}}}"""));
+        var response = await rest.PostAsync($"/topics/{topic}", Parse($$"""{"records":[{{records}}]}"""), Json);
+        response.Expect(200);
+    }
 
     /// <summary>Reads until so many records have come.</summary>
     public static async Task<IReadOnlyList<JsonNode>> ReadAsync(

@@ -54,7 +54,7 @@ public sealed partial class OpenApiDocumentTests(MilenaFixture milena) : IClassF
         await using var cluster = await ClusterInTest.StartAsync(milena.Broker);
         foreach (var (method, path, _) in await ReadAsync(cluster))
         {
-            // Little has these names, so what is refused is the resource, and not the path.
+            // Most of these resources do not exist, so an error may name the resource, but never the route.
             var sent = Parameter().Replace(path.Replace("{cluster_id}", cluster.Id).Replace("{broker_id}", "1"), "0");
             var response = await cluster.Rest.SendAsync(new HttpMethod(method), sent, method is "GET" or "DELETE" ? null : "{}");
             Assert.DoesNotContain("HTTP 40", response.Text);

@@ -211,7 +211,7 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
             cluster.Rest, $"{cluster.Path}/topics/{topic}/records", "GET", "Accept: text/event-stream\r\n");
         await request.ReadLineAsync(line => line.StartsWith("id: "));
         await cluster.DisposeAsync();
-        // The last piece of a whole response.
+        // The last chunk of a complete response.
         await request.ReadLineAsync(line => line == "0");
     }
 
@@ -220,7 +220,7 @@ public sealed class RecordStreamTests(MilenaFixture milena) : IClassFixture<Mile
     {
         await using var broker = await MilenaTestBroker.StartAsync(
             new TestBrokerOptions { Settings = new Dictionary<string, string> { ["group.initial.rebalance.delay.ms"] = "30000" } });
-        // It stands still: the array waits for its record as long as that takes.
+        // This clock stands still, so the request waits for its record without a timeout.
         var time = new FakeTimeProvider();
         await using var cluster = await ClusterInTest.StartAsync(broker, new RestOptions { Time = time });
         var topic = await cluster.CreateTopicAsync();

@@ -31,14 +31,20 @@ internal sealed class KafkaJsonConverter(TestNode node) : Way(node), IDisposable
         _java?.Dispose();
     }
 
-    private static Process? Start() => Environment.GetEnvironmentVariable("KAFKA_LIBS") is { Length: > 0 } libs
-        ? Process.Start(new ProcessStartInfo(
-            "java", [.. QuickJava.Options, "-cp", ClassPath(libs), Path.Combine(AppContext.BaseDirectory, "RoundTrips", "Judges", "Rewrite.java")])
+    private static Process? Start()
+    {
+        if (Environment.GetEnvironmentVariable("KAFKA_LIBS") is not { Length: > 0 } libs)
+        {
+            return null;
+        }
+
+        var program = Path.Combine(AppContext.BaseDirectory, "RoundTrips", "Judges", "Rewrite.java");
+        return Process.Start(new ProcessStartInfo("java", [.. QuickJava.Options, "-cp", ClassPath(libs), program])
         {
             RedirectStandardInput = true,
             RedirectStandardOutput = true,
-        })
-        : null;
+        });
+    }
 
     /// <summary>Without the loggers, which would write to the standard output.</summary>
     private static string ClassPath(string libs) =>

@@ -35,7 +35,13 @@ internal sealed partial class PlainTexts(TestNode node) : Way(node)
         Assert.True(line.Success, Encoding.UTF8.GetString(bytes));
         var text = line.Groups["field"].Value.Replace("\"\"", "\"", StringComparison.Ordinal);
         var isText = cell.Shape.Leaf.Kind is Kind.Text or Kind.Bytes || text is "NaN" or "Infinity" or "-Infinity";
-        return Task.FromResult<object?>(Shape.StructOf(text.Length == 0 ? null : isText ? text : Trees.Parse(text)));
+        object? value = null;
+        if (text.Length > 0)
+        {
+            value = isText ? text : Trees.Parse(text);
+        }
+
+        return Task.FromResult<object?>(Shape.StructOf(value));
     }
 
     [GeneratedRegex("""^("(?<field>([^"]|"")*)"|(?<field>[^",\r\n]*)),7\z""")]

@@ -71,16 +71,24 @@ internal sealed class SourceFiles(TestNode node, string ending) : Converters(nod
         return [.. results];
     }
 
-    private static Dictionary<string, object?> Written(Schema schema) => new()
+    private static Dictionary<string, object?>? Written(Schema? schema)
     {
-        ["type"] = $"{schema.Type}",
-        ["name"] = schema.Name,
-        ["isOptional"] = schema.IsOptional,
-        ["parameters"] = schema.Parameters.ToDictionary(parameter => parameter.Key, parameter => (object?)parameter.Value),
-        ["keySchema"] = schema.KeySchema is null ? null : Written(schema.KeySchema),
-        ["valueSchema"] = schema.ValueSchema is null ? null : Written(schema.ValueSchema),
-        ["fieldSchemas"] = schema.Fields.ToDictionary(field => field.Name, field => (object?)Written(field.Schema)),
-    };
+        if (schema is null)
+        {
+            return null;
+        }
+
+        return new()
+        {
+            ["type"] = $"{schema.Type}",
+            ["name"] = schema.Name,
+            ["isOptional"] = schema.IsOptional,
+            ["parameters"] = schema.Parameters.ToDictionary(parameter => parameter.Key, parameter => (object?)parameter.Value),
+            ["keySchema"] = Written(schema.KeySchema),
+            ["valueSchema"] = Written(schema.ValueSchema),
+            ["fieldSchemas"] = schema.Fields.ToDictionary(field => field.Name, field => (object?)Written(field.Schema)),
+        };
+    }
 }
 
 /// <summary>Avro records on their way into objects, which other libraries read. The store is a mock that takes one PUT.</summary>
@@ -187,7 +195,7 @@ internal sealed class S3Objects(TestNode node, string format) : Converters(node)
         value is Parquet.Data.BigDecimal number ? new BigDecimal(number.UnscaledValue, number.Scale) : value;
 }
 
-/// <summary>What a worker is to a task.</summary>
+/// <summary>A fake of the context that a worker gives its tasks.</summary>
 internal sealed class PluginContext : ISourceTaskContext, ISinkTaskContext
 {
     public string ConnectorName => "values";

@@ -65,9 +65,17 @@ internal class Converters(TestNode node) : Way(node), IDisposable
 
     protected async Task<SchemaAndValue> ValueOfAsync(Cell cell, byte[] bytes)
     {
-        var converter = cell.Format != Format.Json ? ConverterOf(cell)
-            : _converters.TryGetValue(cell, out var known) ? known
-            : _converters[cell] = Start(new JsonConverter(), new() { ["schema.content"] = await JsonOfAsync(SchemaOf(cell.Row)) });
+        Converter? converter;
+        if (cell.Format != Format.Json)
+        {
+            converter = ConverterOf(cell);
+        }
+        else if (!_converters.TryGetValue(cell, out converter))
+        {
+            converter = Start(new JsonConverter(), new() { ["schema.content"] = await JsonOfAsync(SchemaOf(cell.Row)) });
+            _converters[cell] = converter;
+        }
+
         return await converter.ReadAsync(cell.Topic, [], bytes, default);
     }
 

@@ -13,8 +13,8 @@ internal sealed class Rest(TestNode node) : Way(node)
 
     public override async Task<object?[]> WriteAsync(Cell cell, IReadOnlyList<Sent> rows)
     {
-        var how = await Node.SchemaAsync(cell) is { } schema ? $"\"schema_id\":{schema.Id}" : $"\"type\":\"{TypeOf(cell)}\"";
-        var body = rows.Select(row => $$"""{"key":{"type":"STRING","data":"{{row.Key}}"},"value":{ {{how}},"data":{{Trees.Json(row.Row)}} } }""");
+        var formatProperty = await Node.SchemaAsync(cell) is { } schema ? $"\"schema_id\":{schema.Id}" : $"\"type\":\"{TypeOf(cell)}\"";
+        var body = rows.Select(row => $$"""{"key":{"type":"STRING","data":"{{row.Key}}"},"value":{ {{formatProperty}},"data":{{Trees.Json(row.Row)}} } }""");
         var responses = await Node.PostAsync(Node.Running.AddressOf(RestModule.Port)!, PathOf(cell), string.Concat(body));
         return
         [

@@ -44,7 +44,8 @@ internal sealed class Serializers(TestNode node) : Way(node)
 
     public override object Shown(Cell cell, Shape leaf, object value) => value switch
     {
-        BigDecimal number => Spelling.IsLong(value) ? throw new OverflowException() : (decimal)number,
+        BigDecimal when Spelling.IsLong(value) => throw new OverflowException(),
+        BigDecimal number => (decimal)number,
         string symbol when leaf.Kind == Kind.Enum => (Colour)Array.IndexOf(Shape.Symbols, symbol),
         _ => Spelling.InDotNet(leaf, value),
     };
@@ -79,7 +80,7 @@ internal sealed class Serializers(TestNode node) : Way(node)
 
     private static Type TypeOf(Shape shape) => shape.Kind switch
     {
-        Kind.Optional => TypeOf(shape.Inner!) is var inner && inner.IsValueType ? typeof(Nullable<>).MakeGenericType(inner) : inner,
+        Kind.Optional => MakeNullable(TypeOf(shape.Inner!)),
         Kind.Array => typeof(List<>).MakeGenericType(TypeOf(shape.Inner!)),
         Kind.Map => typeof(Dictionary<,>).MakeGenericType(typeof(string), TypeOf(shape.Inner!)),
         Kind.Struct => typeof(Pair<>).MakeGenericType(TypeOf(shape.Inner!)),
@@ -87,6 +88,8 @@ internal sealed class Serializers(TestNode node) : Way(node)
         Kind.Enum => typeof(Colour),
         _ => Spelling.InDotNet(shape, Samples.Of(shape, 0).First()!).GetType(),
     };
+
+    private static Type MakeNullable(Type type) => type.IsValueType ? typeof(Nullable<>).MakeGenericType(type) : type;
 
     private static object? ObjectOf(Shape shape, object? tree)
     {

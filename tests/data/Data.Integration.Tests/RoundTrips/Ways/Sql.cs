@@ -66,8 +66,17 @@ internal sealed class SqlRows(TestNode node) : SqlWay(node)
     public override bool Reads(Cell cell) => cell.Shape.Kind != Kind.Union || cell.Format == Format.Avro;
 
     /// <summary>As from ksqlDB, a time of day comes without milliseconds, and without seconds that are 0.</summary>
-    public override object Shown(Cell cell, Shape leaf, object value) =>
-        leaf.Kind == Kind.Time ? ((string)Spelling.InText(leaf, value))[..((long)value / 1000 % 60 == 0 ? 5 : 8)] : Taken(cell, leaf, value);
+    public override object Shown(Cell cell, Shape leaf, object value)
+    {
+        if (leaf.Kind != Kind.Time)
+        {
+            return Taken(cell, leaf, value);
+        }
+
+        var text = (string)Spelling.InText(leaf, value);
+        var seconds = (long)value / 1000 % 60;
+        return seconds == 0 ? text[.."HH:mm".Length] : text[.."HH:mm:ss".Length];
+    }
 
     public override async Task<object?[]> ReadAsync(Cell cell, IReadOnlyList<Stored> records)
     {
@@ -76,8 +85,16 @@ internal sealed class SqlRows(TestNode node) : SqlWay(node)
             .Split('\n', StringSplitOptions.RemoveEmptyEntries);
         var rows = lines.Skip(1).Select(Trees.Parse).OfType<List<object?>>().ToDictionary(
             row => (string)row[0]!, row => cell.Format == Format.Plain ? row[1] : new Dictionary<string, object?> { ["V"] = row[1], ["Z"] = row[2] });
-        var error = lines.Length == 0 ? new IOException("The response is empty.")
-            : Trees.Parse(lines[^1]).At("message") is string message ? new IOException(message) : null;
+        IOException? error = null;
+        if (lines.Length == 0)
+        {
+            error = new IOException("The response is empty.");
+        }
+        else if (Trees.Parse(lines[^1]).At("message") is string message)
+        {
+            error = new IOException(message);
+        }
+
         return [.. records.Select(record => rows.GetValueOrDefault(record.Key, (object?)error ?? new Rejection(null)))];
     }
 

@@ -10,7 +10,7 @@ internal sealed record Stored(string Key, byte[] Bytes);
 /// <param name="Message">Null for a record that SQL leaves out.</param>
 internal sealed record Rejection(string? Message);
 
-/// <summary>One door through which values enter or leave a topic.</summary>
+/// <summary>An API, tool or library that writes values to a topic or reads them from it.</summary>
 internal abstract class Way(TestNode node)
 {
     public virtual string Name => GetType().Name;

@@ -11,12 +11,22 @@ internal partial class WebConsole(TestNode node) : Way(node)
 
     public override bool Reads(Cell cell) => cell.Format != Format.Delimited;
 
-    /// <summary>Amounts are shown as numbers, and the times of Avro as texts unless they are far away.</summary>
-    public override object Shown(Cell cell, Shape leaf, object value) =>
-        cell.Format != Format.Avro && leaf.Kind != Kind.Decimal ? Spelling.InJsonOf(cell, leaf, value)
-        : leaf.IsTime && !Spelling.IsFar(leaf, value)
-            ? LastZeros().Replace((string)Spelling.InText(leaf, value), "") + (leaf.Kind == Kind.Timestamp ? "Z" : "")
-            : Spelling.InJson(leaf, value);
+    /// <summary>Decimals are shown as numbers, and Avro's times as text if .NET's types can hold them.</summary>
+    public override object Shown(Cell cell, Shape leaf, object value)
+    {
+        if (cell.Format != Format.Avro && leaf.Kind != Kind.Decimal)
+        {
+            return Spelling.InJsonOf(cell, leaf, value);
+        }
+
+        if (!leaf.IsTime || Spelling.IsFar(leaf, value))
+        {
+            return Spelling.InJson(leaf, value);
+        }
+
+        var text = LastZeros().Replace((string)Spelling.InText(leaf, value), "");
+        return leaf.Kind == Kind.Timestamp ? text + "Z" : text;
+    }
 
     public override async Task<object?[]> ReadAsync(Cell cell, IReadOnlyList<Stored> records) =>
     [
