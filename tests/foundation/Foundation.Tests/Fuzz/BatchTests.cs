@@ -116,12 +116,16 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
     private static byte[] RandomBatch(Random random)
     {
         var hasProducer = random.Next(2) == 0;
+        var codec = (CompressionCodec)random.Next(5);
+        var producerId = hasProducer ? random.Next(1000) : -1;
+        var producerEpoch = hasProducer ? (short)random.Next(10) : (short)-1;
+        var baseSequence = hasProducer ? random.Next(1000) : -1;
         using var builder = new RecordBatchBuilder
         {
-            Codec = (CompressionCodec)random.Next(5),
-            ProducerId = hasProducer ? random.Next(1000) : -1,
-            ProducerEpoch = hasProducer ? (short)random.Next(10) : (short)-1,
-            BaseSequence = hasProducer ? random.Next(1000) : -1,
+            Codec = codec,
+            ProducerId = producerId,
+            ProducerEpoch = producerEpoch,
+            BaseSequence = baseSequence,
             IsTransactional = hasProducer && random.Next(2) == 0,
         };
         for (var record = random.Next(1, 8); record > 0; record--)
@@ -155,7 +159,7 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
                 .Select(number => new KeyValuePair<string, byte[]?>($"h{number}", RandomBytes(random)))
         ];
 
-    /// <summary>Mostly the CRC is put right again, so that what stands behind it is reached.</summary>
+    /// <summary>Usually repairs the CRC, so that the damage reaches the later checks.</summary>
     private static byte[] Damaged(byte[] batch, Random random)
     {
         var damaged = random.Next(3) == 0 ? Damage.Apply(batch, [], random) : DamagedBehindCrc(batch, random);
@@ -177,16 +181,25 @@ public sealed class BatchTests(Xunit.Abstractions.ITestOutputHelper output)
         return [.. batch[..from], .. Damage.Apply(batch[from..], [], random)];
     }
 
-    private static BatchRules RandomRules(Random random) => new()
+    private static BatchRules RandomRules(Random random)
     {
-        NowMs = NowMs,
-        Compacted = random.Next(4) == 0,
-        TimestampType = (TimestampType)random.Next(2),
-        TargetCodec = random.Next(3) == 0 ? (CompressionCodec)random.Next(5) : null,
-        FromCoordinator = random.Next(4) == 0,
-        TimestampBeforeMaxMs = random.Next(2) == 0 ? long.MaxValue : random.Next(1000),
-        MaxMessageBytes = random.Next(4) == 0 ? random.Next(500) : int.MaxValue,
-    };
+        var isCompacted = random.Next(4) == 0;
+        var timestampType = (TimestampType)random.Next(2);
+        CompressionCodec? targetCodec = random.Next(3) == 0 ? (CompressionCodec)random.Next(5) : null;
+        var isFromCoordinator = random.Next(4) == 0;
+        var timestampBeforeMaxMs = random.Next(2) == 0 ? long.MaxValue : random.Next(1000);
+        var maxMessageBytes = random.Next(4) == 0 ? random.Next(500) : int.MaxValue;
+        return new()
+        {
+            NowMs = NowMs,
+            Compacted = isCompacted,
+            TimestampType = timestampType,
+            TargetCodec = targetCodec,
+            FromCoordinator = isFromCoordinator,
+            TimestampBeforeMaxMs = timestampBeforeMaxMs,
+            MaxMessageBytes = maxMessageBytes,
+        };
+    }
 
     private void Try(string subject, Action<Random> attempt)
     {

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 
 namespace Milena.Foundation.Tests.Fuzz;
 
-/// <summary>What may happen to bytes on their way, and what somebody may do to them on purpose.</summary>
+/// <summary>Mutates bytes, to simulate both accidental corruption and malicious input.</summary>
 internal static class Damage
 {
     private const int FloodBytes = 1 << 14;

@@ -18,7 +18,7 @@ internal static class Fuzzing
 
     public static int Count { get; } = Number("FUZZ_COUNT") ?? (TestProfile.IsNightly ? NightlyFactor * UsualCount : UsualCount);
 
-    /// <summary>Tries cases one by one, each with chance of its own, so that one can be tried again without those before it.</summary>
+    /// <summary>Gives each case its own seed, so that it can be repeated without the cases before it.</summary>
     public static void Try(string subject, int cases, Action<Random> attempt)
     {
         for (var number = 0; number < cases; number++)

@@ -43,7 +43,7 @@ internal sealed class Sample
 
     public List<LengthMark> Lengths { get; } = [];
 
-    /// <summary>No tagged fields that no version knows: these are skipped, and not written again.</summary>
+    /// <summary>Whether it has tagged fields that no version knows. Readers skip them, and do not write them again.</summary>
     public bool HasUnknownTags { get; private set; }
 
     public byte[] Bytes => [.. _bytes];
@@ -121,13 +121,7 @@ internal sealed class Sample
         }
         else if (field.IsArray)
         {
-            var count = _dense is null
-                ? _random.Next(mustDiffer ? 1 : 0, MaxElements)
-                : field == _dense
-                ? DenseElements
-                : Holds(field, _dense)
-                ? 1
-                : 0;
+            var count = ChooseElementCount(field, mustDiffer);
             WriteLength(count, compact, LengthForm.Int32);
             for (var index = 0; index < count; index++)
             {
@@ -143,6 +137,21 @@ internal sealed class Sample
 
             WriteValue(field, compact, mustDiffer);
         }
+    }
+
+    private int ChooseElementCount(FieldSpec field, bool mustDiffer)
+    {
+        if (_dense is null)
+        {
+            return _random.Next(mustDiffer ? 1 : 0, MaxElements);
+        }
+
+        if (field == _dense)
+        {
+            return DenseElements;
+        }
+
+        return Holds(field, _dense) ? 1 : 0;
     }
 
     private bool Holds(FieldSpec field, FieldSpec wanted) =>
@@ -164,8 +173,11 @@ internal sealed class Sample
     {
         switch (field.Type)
         {
+            case "bool" when mustDiffer:
+                _bytes.Add((byte)(field.Default == "true" ? 0 : 1));
+                break;
             case "bool":
-                _bytes.Add(mustDiffer ? (byte)(field.Default == "true" ? 0 : 1) : (byte)_random.Next(2));
+                _bytes.Add((byte)_random.Next(2));
                 break;
             case "int8":
                 WriteInteger(1, field, mustDiffer);
@@ -199,7 +211,8 @@ internal sealed class Sample
                 _bytes.AddRange(utf8);
                 break;
             case "bytes" or "records":
-                var length = _dense is not null ? 0 : _random.Next(mustDiffer ? 1 : 0, 20);
+                var minLength = mustDiffer ? 1 : 0;
+                var length = _dense is not null ? 0 : _random.Next(minLength, 20);
                 WriteLength(length, compact, LengthForm.Int32);
                 WriteRandom(length);
                 break;
@@ -212,7 +225,16 @@ internal sealed class Sample
     private void WriteInteger(int bytes, FieldSpec field, bool mustDiffer)
     {
         // Small numbers are as likely as large ones. A value that must differ is small, since the low bytes of a large one may be the default.
-        var value = mustDiffer ? _random.Next(1, 100) : _random.Next(2) == 0 ? _random.Next(-1, 100) : _random.NextInt64();
+        long value;
+        if (mustDiffer)
+        {
+            value = _random.Next(1, 100);
+        }
+        else
+        {
+            value = _random.Next(2) == 0 ? _random.Next(-1, 100) : _random.NextInt64();
+        }
+
         if (mustDiffer && field.Default is { } text && text.Equals($"{value}", StringComparison.Ordinal))
         {
             value++;

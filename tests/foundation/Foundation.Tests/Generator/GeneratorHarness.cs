@@ -75,7 +75,7 @@ internal static class GeneratorHarness
     }
 }
 
-/// <summary>A spec that lies nowhere.</summary>
+/// <summary>A spec file in memory.</summary>
 internal sealed class SpecText(string path, string? text) : AdditionalText
 {
     public override string Path => path;

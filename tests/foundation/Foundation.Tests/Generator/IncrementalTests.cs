@@ -3,7 +3,7 @@ using Milena.Protocol.Generator;
 
 namespace Milena.Foundation.Tests.Generator;
 
-/// <summary>A keystroke in one spec must not cost the codecs of all the others.</summary>
+/// <summary>An edit of one spec must not regenerate the codecs of the others.</summary>
 public sealed class IncrementalTests
 {
     private static readonly SpecText Ask = new("ask.spec", "api 1 Ask 0 flexible none\nrequest\n  A int8 0+\nresponse\n  B int8 0+\n");

@@ -47,15 +47,28 @@ public sealed class JavaComparisonTests
             for (var j = 0; j < 20; j++)
             {
                 var text = string.Concat(random.GetItems(Letters, random.Next(6)));
-                cases.Add((pattern, text, regex is null ? "invalid"
-                    : isJava ? regex.Replace(text, match => regex.Expand("<$0>", match))
-                    : regex.IsMatch(text) ? "found" : "not found"));
+                cases.Add((pattern, text, Evaluate(regex, text)));
             }
         }
 
         await ValidateAsync(dialect.ToString(), cases);
 
         string Pick(params string[] all) => all[random.Next(all.Length)];
+
+        string Evaluate(RegularExpression? regex, string text)
+        {
+            if (regex is null)
+            {
+                return "invalid";
+            }
+
+            if (isJava)
+            {
+                return regex.Replace(text, match => regex.Expand("<$0>", match));
+            }
+
+            return regex.IsMatch(text) ? "found" : "not found";
+        }
     }
 
     /// <summary>Leaves out names of zones, the letters that this project lacks, and the differences that its page lists.</summary>

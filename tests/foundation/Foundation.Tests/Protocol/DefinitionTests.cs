@@ -71,14 +71,18 @@ public sealed class DefinitionTests
         var name = Capitalized(Text(field, "name"));
         var type = Text(field, "type");
         var tagged = Text(field, "taggedVersions");
+        var tagNumber = field.TryGetProperty("tag", out var tag) ? tag.GetInt32() : -1;
+
+        // Null is written as text; JSON's own null says that no default is given, and the golden bytes agree.
+        var hasDefault = field.TryGetProperty("default", out var value) && value.ValueKind != JsonValueKind.Null;
+        var defaultText = hasDefault ? value.ToString() : null;
         var facts = new Facts(
             type,
             Text(field, "versions", otherwise: tagged),
             Text(field, "nullableVersions"),
-            field.TryGetProperty("tag", out var tag) ? tag.GetInt32() : -1,
+            tagNumber,
             tagged,
-            // Null is written as text; JSON's own null says that no default is given, and the golden bytes agree.
-            Default(type, field.TryGetProperty("default", out var value) && value.ValueKind != JsonValueKind.Null ? value.ToString() : null),
+            Default(type, defaultText),
             field.TryGetProperty("ignorable", out var ignorable) && ignorable.GetBoolean(),
             Text(field, "flexibleVersions", otherwise: "") == "none");
         return [$"{path}{name} {facts}", .. Fields(field).SelectMany(below => Describe(below, $"{path}{name}."))];
@@ -87,7 +91,8 @@ public sealed class DefinitionTests
     private static IEnumerable<string> Describe(FieldSpec field, string path)
     {
         // The reference carries error codes in plain int16 fields.
-        var type = (field.IsArray ? "[]" : "") + (field.Type == "error" ? "int16" : field.Type);
+        var elementType = field.Type == "error" ? "int16" : field.Type;
+        var type = field.IsArray ? "[]" + elementType : elementType;
         var facts = new Facts(
             type, $"{field.Versions}", $"{field.Nullable}", field.Tag, $"{field.Tagged}", Default(type, field.Default), field.Ignorable,
             field.NeverCompact);

@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Foundation.Tests.Protocol;
 
-/// <summary>What a message may announce, and what its reader says to more.</summary>
+/// <summary>The reader's limits for the lengths and counts that a message declares.</summary>
 public sealed class ReaderTests
 {
     private const int SmallAllocation = 1024;

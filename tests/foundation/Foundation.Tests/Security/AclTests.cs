@@ -151,19 +151,22 @@ public class AclTests
             || (forResource.Count == 0 && withoutRule);
     }
 
-    private static AccessRule RandomRule(Random random) => new(
-        (ResourceType)random.Next(2, 4),
-        random.Next(10) == 0 ? "*" : RandomName(random),
-        (RulePattern)random.Next(3, 5),
-        RandomPrincipal(random),
-        random.Next(3) == 0 ? $"h{random.Next(2)}" : "*",
-        (Operation)random.Next(2, 13),
-        random.Next(4) == 0 ? RulePermission.Deny : RulePermission.Allow);
+    private static AccessRule RandomRule(Random random)
+    {
+        var resourceType = (ResourceType)random.Next(2, 4);
+        var name = random.Next(10) == 0 ? "*" : RandomName(random);
+        var pattern = (RulePattern)random.Next(3, 5);
+        var principal = RandomPrincipal(random);
+        var host = random.Next(3) == 0 ? $"h{random.Next(2)}" : "*";
+        var operation = (Operation)random.Next(2, 13);
+        var permission = random.Next(4) == 0 ? RulePermission.Deny : RulePermission.Allow;
+        return new(resourceType, name, pattern, principal, host, operation, permission);
+    }
 
     private static string RandomPrincipal(Random random) =>
         random.Next(5) switch { 0 => "User:*", 1 => "Group:alice", 2 => "User:bob", _ => "User:alice" };
 
-    /// <summary>Short names of few letters begin with each other often.</summary>
+    /// <summary>Short names from a small alphabet are often prefixes of each other.</summary>
     private static string RandomName(Random random) => string.Concat(Enumerable.Range(0, random.Next(1, 6)).Select(_ => "ab-"[random.Next(3)]));
 
     private static RuleAuthorizer Authorizer(string rules) => Authorizer([.. rules.Split(';').Select(Rule)]);
