@@ -105,8 +105,10 @@ public sealed class TokenLoginTests
         _issuer = () => $$"""{"keys":[{{string.Join(',', keys)}}]}""";
         var signed = $"{Text(header)}.{Text("""{"sub":"alice","exp":4000000000}""")}";
         var data = Encoding.ASCII.GetBytes(signed);
-        var signature = header.Contains("ES384") ? Curve.SignData(data, HashAlgorithmName.SHA384)
-            : (header.Contains("short") ? weak : Rsa).SignData(data, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
+        var rsa = header.Contains("short") ? weak : Rsa;
+        var signature = header.Contains("ES384")
+            ? Curve.SignData(data, HashAlgorithmName.SHA384)
+            : rsa.SignData(data, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
 
         var step = await LogIn(Signed(new TokenRules()), $"{signed}.{Base64Url.EncodeToString(signature)}");
 

@@ -55,7 +55,14 @@ public sealed partial class AccessExplanationTests(RuledCluster cluster) : IClas
                     Assert.True(
                         result.IsAllowed == (onTopic?.AuthorizedOperations!.Contains(operation) == true),
                         $"{result.Summary} The broker disagrees, with the rules {string.Join("; ", rules)}");
-                    _ = result.IsAllowed ? allowed++ : rejected++;
+                    if (result.IsAllowed)
+                    {
+                        allowed++;
+                    }
+                    else
+                    {
+                        rejected++;
+                    }
                 }
             }
 

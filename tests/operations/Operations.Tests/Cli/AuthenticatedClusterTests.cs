@@ -63,13 +63,13 @@ public sealed class AuthenticatedClusterTests(ClosedCluster cluster) : IClassFix
     {
         using var http = new HttpClient();
         await MilenaAsync("acl", "allow", "Service:rest-proxy", "produce", "--topic", "shared");
-        Assert.Equal(2, await WrittenAsync());
+        Assert.Equal(2, await ProduceAndCountAcceptedAsync());
         await MilenaAsync("acl", "deny", "Service:rest-proxy", "write", "--topic", "shared");
-        Assert.Equal(0, await WrittenAsync());
+        Assert.Equal(0, await ProduceAndCountAcceptedAsync());
         await MilenaAsync("acl", "delete", "--yes", "--topic", "shared", "--only", "deny");
-        Assert.Equal(2, await WrittenAsync());
+        Assert.Equal(2, await ProduceAndCountAcceptedAsync());
 
-        async Task<int> WrittenAsync()
+        async Task<int> ProduceAndCountAcceptedAsync()
         {
             using var records = new StringContent("""{"records":[{"value":"QQ==","partition":0},{"value":"QQ==","partition":1}]}""", Encoding.UTF8);
             records.Headers.ContentType = new MediaTypeHeaderValue("application/vnd.kafka.binary.v2+json");

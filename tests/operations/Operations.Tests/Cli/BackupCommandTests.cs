@@ -172,8 +172,10 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
         await Client.SendAsync("states", "a", (string?)null);
         for (var i = 0; i < 6; i++)
         {
+            var key = i == 3 ? null : $"{i}";
+            var value = i == 4 ? null : $"value {i}";
             await Client.SendAsync<string, string>(
-                "orders", i == 3 ? null : $"{i}", i == 4 ? null : $"value {i}", [new("h", [1, 2]), new("h", null)], 0, Noon.AddMinutes(i));
+                "orders", key, value, [new("h", [1, 2]), new("h", null)], 0, Noon.AddMinutes(i));
         }
 
         await Client.Admin.DeleteRecordsAsync(new TopicPartition("orders", 0), before: 2);
@@ -188,7 +190,7 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
             }
         }
 
-        // It is decided when the client gets its response, and in the log when its coordinator has written so.
+        // The commit's response can arrive before the coordinator has written the markers.
         await Wait.WhenAsync(
             Broker.NextChangeAsync, async () => (await Client.Admin.DescribeTransactionsAsync(["billing"]))["billing"].State == "CompleteCommit");
         await CommitAsync("halfway", 0, 4);
@@ -226,8 +228,13 @@ public sealed class BackupCommandTests(BackupCommandTests.Source milena) : Comma
         return [.. records.OrderBy(record => record.Partition).ThenBy(record => record.Offset).Select(TextOf)];
     }
 
-    private static string TextOf(ConsumedRecord<string, string> record) =>
-        $"{record.Partition} {record.Timestamp:O} {record.Key ?? "null"}={record.Value ?? "null"} {string.Join(',', record.Headers.Select(header => $"{header.Key}:{(header.Value is null ? "null" : Convert.ToHexString(header.Value))}"))}";
+    private static string TextOf(ConsumedRecord<string, string> record)
+    {
+        var headers = string.Join(',', record.Headers.Select(header => $"{header.Key}:{FormatHex(header.Value)}"));
+        return $"{record.Partition} {record.Timestamp:O} {record.Key ?? "null"}={record.Value ?? "null"} {headers}";
+
+        static string FormatHex(byte[]? bytes) => bytes is null ? "null" : Convert.ToHexString(bytes);
+    }
 
     /// <summary>What a group reads next, and the note that it has left.</summary>
     private static async Task<string> NextOfAsync(MilenaClient client, string group, int partition)

@@ -5,7 +5,7 @@ using Milena.Testing;
 
 namespace Milena.Operations.Tests.Cli;
 
-/// <summary>What shells are notified when the user presses Tab.</summary>
+/// <summary>The completions that a shell gets when the user presses Tab.</summary>
 public sealed class CompletionTests(MilenaFixture milena) : CommandTest(milena), IClassFixture<MilenaFixture>
 {
     [Theory]

@@ -105,7 +105,11 @@ public sealed partial class DocumentedCommandTests
             return next;
         }
 
-        help += help.Contains("the options of milena start", StringComparison.Ordinal) ? await HelpAsync([]) : "";
+        if (help.Contains("the options of milena start", StringComparison.Ordinal))
+        {
+            help += await HelpAsync([]);
+        }
+
         return options.FirstOrDefault(option => !Regex.IsMatch(help, $@"(?<![\w-]){Regex.Escape(option)}(?![\w-])"));
     }
 

@@ -203,8 +203,8 @@ public sealed class RecordCommandTests(MilenaFixture milena) : CommandTest(milen
         Assert.Contains(message, run.Errors, StringComparison.Ordinal);
     }
 
-    /// <summary>Responds one request with a schema of the id 7.</summary>
-    /// <returns>The lines of its head.</returns>
+    /// <summary>Answers one request with the schema of id 7.</summary>
+    /// <returns>The request line and the headers.</returns>
     private static async Task<IReadOnlyList<string>> ReportSchemaAsync(TcpListener listener)
     {
         using var client = await listener.AcceptTcpClientAsync();

@@ -85,7 +85,7 @@ public sealed class ServiceCertificateTests : IDisposable
         }
         catch (Exception e) when (e is IOException or AuthenticationException)
         {
-            // The client does not trust it, which the test reads in the client's words.
+            // The client rejects the certificate. The test checks the client's error message.
         }
     }
 }

@@ -77,8 +77,10 @@ public sealed class ClusterHistoryTests
     [InlineData(false)]
     public async Task A_look_before_the_topics_or_their_leaders_are_there_makes_no_rate(bool hasTopic)
     {
+        ClusterSnapshot CreateFirstSnapshot() => hasTopic ? Survey(Id, -1) : Survey(Id, 0) with { Topics = [] };
+
         await using var history = new ClusterHistory(
-            (before, _) => Task.FromResult(before is not null ? Survey(Id, _end) : hasTopic ? Survey(Id, -1) : Survey(Id, 0) with { Topics = [] }),
+            (before, _) => Task.FromResult(before is null ? CreateFirstSnapshot() : Survey(Id, _end)),
             _time);
         Assert.Null((await history.SurveyAsync()).RecordsPerSecond);
         var survey = await MaintainAsync(history, seconds: 20, written: 1000);

@@ -128,15 +128,26 @@ public sealed class AlertTests
     public async Task Are_not_current_while_a_look_is_under_way_and_all_that_ask_share_it()
     {
         var response = new TaskCompletionSource<Facts>();
-        var looks = 0;
+        var readCount = 0;
+        Task<Facts> ReadFactsAsync()
+        {
+            readCount++;
+            if (readCount > 1)
+            {
+                throw new IOException("silence");
+            }
+
+            return response.Task;
+        }
+
         await using var watch = new ClusterMonitor(
-            _ => ++looks == 1 ? response.Task : throw new IOException("silence"), _tracker, TimeSpan.FromHours(1), new FakeTimeProvider());
+            _ => ReadFactsAsync(), _tracker, TimeSpan.FromHours(1), new FakeTimeProvider());
         Assert.False((await watch.GetHealthAsync(TimeSpan.Zero)).IsCurrent);
         var waiting = watch.GetHealthAsync(Timeout.InfiniteTimeSpan);
         response.SetResult(Away);
         Assert.Equal("SilentBrokers 2", Assert.Single((await waiting).Alerts).Id);
         Assert.True((await watch.GetHealthAsync(TimeSpan.Zero)).IsCurrent);
-        Assert.Equal(1, looks);
+        Assert.Equal(1, readCount);
 
         await watch.CheckAsync();
         Assert.Equal(["SilentBrokers 2", "SilentCluster"], _tracker.Present.Select(alert => alert.Id));

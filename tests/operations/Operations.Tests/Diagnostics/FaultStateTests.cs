@@ -25,7 +25,8 @@ public sealed class FaultStateTests(ConsoleFixture browser) : IDisposable
         using var views = new StateViews(browser, first);
         NodeProcess[] nodes = [first, second, third];
         var addresses = Array.ConvertAll(nodes, _ => $"127.0.0.1:{FreePorts.InARow(2)}");
-        var sql = first.Variables["MILENA_SQL_LISTEN"] = $"127.0.0.1:{FreePorts.One()}";
+        var sql = $"127.0.0.1:{FreePorts.One()}";
+        first.Variables["MILENA_SQL_LISTEN"] = sql;
         await StartAsync(1, 2, 3);
         await using var client = MilenaClient.Connect(first.Address);
         await views.UntilPrintedAsync("cluster quorum", "(?s)voter.*voter");

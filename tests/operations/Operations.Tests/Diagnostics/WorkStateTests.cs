@@ -46,7 +46,8 @@ public sealed class WorkStateTests(ConsoleFixture browser)
         using NodeProcess first = new(), second = new(), third = new();
         NodeProcess[] nodes = [first, second, third];
         var addresses = Array.ConvertAll(nodes, _ => $"127.0.0.1:{FreePorts.InARow(2)}");
-        var console = first.Variables["MILENA_CONSOLE_LISTEN"] = $"127.0.0.1:{FreePorts.One()}";
+        var console = $"127.0.0.1:{FreePorts.One()}";
+        first.Variables["MILENA_CONSOLE_LISTEN"] = console;
         var commands = new NodeCommands(first);
         commands.AddServices();
         await StartAsync(1, 2, 3);

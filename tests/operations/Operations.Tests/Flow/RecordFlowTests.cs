@@ -70,7 +70,7 @@ public sealed class RecordFlowTests
     {
         var random = new Random(seed);
         FlowBox[] all = [.. Enumerable.Range(0, boxes).Select(number => new FlowBox(FlowKind.Topic, $"{number}"))];
-        // Also circles, and lines that lead back to where they begin.
+        // Includes cycles and self-loops.
         var map = new FlowMap(
             all, [.. Enumerable.Range(0, lines).Select(_ => new FlowLine(random.GetItems(all, 1)[0].Id, random.GetItems(all, 1)[0].Id)).Distinct()]);
         var layout = FlowLayout.Of(map, WidthOf);

@@ -5,7 +5,7 @@ using Milena.Protocol;
 
 namespace Milena.Operations.Tests.Mirrors;
 
-/// <summary>Stands before a cluster of one node, and lets it pass for Kafka 2.4: without topic ids.</summary>
+/// <summary>A proxy that makes a cluster of one node look like Kafka 2.4, which has no topic ids.</summary>
 internal sealed class OldBroker : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
@@ -56,16 +56,16 @@ internal sealed class OldBroker : IDisposable
         var moved = Volatile.Read(ref _moved).Task;
         var target = _target;
         await broker.ConnectAsync(target, _closed.Token);
-        var near = client.GetStream();
-        var far = broker.GetStream();
-        await Task.WhenAny(near.CopyToAsync(far, _closed.Token), RespondAsync(far, near, target), moved);
+        var clientStream = client.GetStream();
+        var brokerStream = broker.GetStream();
+        await Task.WhenAny(clientStream.CopyToAsync(brokerStream, _closed.Token), RespondAsync(brokerStream, clientStream, target), moved);
     }
 
     private async Task RespondAsync(Stream from, Stream to, IPEndPoint target)
     {
         var size = new byte[sizeof(int)];
-        var theirs = Advertised(target);
-        var ours = Advertised((IPEndPoint)_listener.LocalEndpoint);
+        var brokerAddress = Advertised(target);
+        var proxyAddress = Advertised((IPEndPoint)_listener.LocalEndpoint);
         for (var isFirst = true; ; isFirst = false)
         {
             await from.ReadExactlyAsync(size, _closed.Token);
@@ -75,9 +75,13 @@ internal sealed class OldBroker : IDisposable
             {
                 LowerVersions(frame);
             }
-            else if (frame.AsSpan().IndexOf(theirs) is var at and >= 0)
+            else
             {
-                ours.CopyTo(frame, at);
+                var position = frame.AsSpan().IndexOf(brokerAddress);
+                if (position >= 0)
+                {
+                    proxyAddress.CopyTo(frame, position);
+                }
             }
 
             Interlocked.Add(ref _sentBytes, frame.Length);
@@ -91,17 +95,25 @@ internal sealed class OldBroker : IDisposable
     /// <summary>ApiVersions 3: correlation id, error, a count of one byte, then for each API its key, two versions and no tags.</summary>
     private static void LowerVersions(Span<byte> response)
     {
-        for (var (index, at) = (1, 7); index < response[6]; index++, at += 7)
+        const int CountPosition = 6;
+        const int HeaderBytes = 7;
+        const int EntryBytes = 7;
+        const int MaxVersionPosition = 4;
+
+        // A compact array stores its length plus one.
+        var apiCount = response[CountPosition] - 1;
+        for (var index = 0; index < apiCount; index++)
         {
-            var highest = (ApiKey)BinaryPrimitives.ReadInt16BigEndian(response[at..]) switch
+            var entry = response[(HeaderBytes + (index * EntryBytes))..];
+            var highest = (ApiKey)BinaryPrimitives.ReadInt16BigEndian(entry) switch
             {
                 ApiKey.Fetch => 11,
                 ApiKey.ListOffsets => 5,
                 ApiKey.Metadata => 9,
                 ApiKey.DescribeTopicPartitions or ApiKey.DescribeCluster => -1,
-                _ => BinaryPrimitives.ReadInt16BigEndian(response[(at + 4)..]),
+                _ => BinaryPrimitives.ReadInt16BigEndian(entry[MaxVersionPosition..]),
             };
-            BinaryPrimitives.WriteInt16BigEndian(response[(at + 4)..], (short)highest);
+            BinaryPrimitives.WriteInt16BigEndian(entry[MaxVersionPosition..], (short)highest);
         }
     }
 }

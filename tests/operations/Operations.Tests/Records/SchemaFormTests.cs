@@ -51,8 +51,10 @@ public sealed class SchemaFormTests
         Assert.Contains("is no date", form.Parts[3].Problem, StringComparison.Ordinal);
         Assert.Contains("up to 2 digits", form.Parts[4].Problem, StringComparison.Ordinal);
 
-        // What only the schema's codec knows is put where it belongs, too.
-        (form.Parts[0].Text, form.Parts[3].Text, form.Parts[4].Text) = ("1", "0", "1");
+        // An error that only the schema's codec finds is shown at its field too.
+        form.Parts[0].Text = "1";
+        form.Parts[3].Text = "0";
+        form.Parts[4].Text = "1";
         var item = form.Parts[5].Add();
         item.Parts[1].Text = "99999999999";
         Assert.Null(RecordWriter.Encode(form, registry.Schema));
@@ -70,7 +72,8 @@ public sealed class SchemaFormTests
 
         var json = new OneSchema(SchemaFormat.Json, """{"type":"object","required":["a"],"properties":{"a":{"type":"integer"},"b":{"type":"string","minLength":3},"c":{"enum":["x","y"]}}}""").Schema;
         form = new FormValue(SchemaField.Of(json.Schema));
-        (form.Parts[0].Text, form.Parts[1].Text) = ("5", "ab");
+        form.Parts[0].Text = "5";
+        form.Parts[1].Text = "ab";
         Assert.Null(RecordWriter.Encode(form, json));
         Assert.NotNull(form.Parts[1].Problem);
         form.Parts[1].Text = "";

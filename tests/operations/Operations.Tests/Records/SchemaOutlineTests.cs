@@ -78,11 +78,10 @@ public sealed class SchemaOutlineTests
 
     private static string Describe(OutlineField field)
     {
+        var required = field.IsRequired ? "required" : null;
+        var recursive = field.IsRecursive ? "recursive" : null;
         object?[] parts =
-        [
-            field.Type, field.Number, field.IsRequired ? "required" : null, field.IsRecursive ? "recursive" : null, field.Default, field.Description,
-            .. field.Symbols,
-        ];
+            [field.Type, field.Number, required, recursive, field.Default, field.Description, .. field.Symbols];
         return $"{new string('.', field.Depth)}{field.Name}: {string.Join(' ', parts.OfType<object>())}";
     }
 }

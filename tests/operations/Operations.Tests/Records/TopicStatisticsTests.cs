@@ -16,7 +16,10 @@ public sealed class TopicStatisticsTests
         Assert.Equal(new SizeStatistics(0, 0, 0), TopicStatistics.Of([], isAll: true).Keys);
     }
 
-    private static ShownRecord Record(int partition, string? key, int? size) => new(
-        "orders", partition, 0, DateTimeOffset.UnixEpoch, key is null ? null : new ShownPart(PartFormat.Text, key, key.Length),
-        size is { } bytes ? new ShownPart(PartFormat.Text, "", bytes) : null, [], 0);
+    private static ShownRecord Record(int partition, string? key, int? size)
+    {
+        var keyPart = key is null ? null : new ShownPart(PartFormat.Text, key, key.Length);
+        var valuePart = size is { } bytes ? new ShownPart(PartFormat.Text, "", bytes) : null;
+        return new("orders", partition, 0, DateTimeOffset.UnixEpoch, keyPart, valuePart, [], 0);
+    }
 }

@@ -68,13 +68,14 @@ public sealed class SchemaComparisonTests
     {
         var left = old.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         var right = now.Split(' ', StringSplitOptions.RemoveEmptyEntries);
-        Assert.Equal(
-            expected,
-            string.Join(
-                ' ',
-                LineComparison.Compare(left, right).Select(
-                    line =>
-                        $"{(line.Old is { } before ? left[before] : "")}{(line.IsSame ? '=' : '|')}{(line.New is { } after ? right[after] : "")}")));
+        var pairs = LineComparison.Compare(left, right).Select(line =>
+        {
+            var oldText = line.Old is { } before ? left[before] : "";
+            var separator = line.IsSame ? '=' : '|';
+            var newText = line.New is { } after ? right[after] : "";
+            return $"{oldText}{separator}{newText}";
+        });
+        Assert.Equal(expected, string.Join(' ', pairs));
     }
 
     private static string LineAt(string type, string schema, string path)

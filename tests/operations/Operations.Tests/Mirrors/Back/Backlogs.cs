@@ -155,7 +155,8 @@ internal static class Backlogs
         {
             var record = await consumer.NextAsync(timeout);
             var headers = record.Headers.Select(header => $"{header.Key}={(header.Value is null ? "null" : Convert.ToHexString(header.Value))}");
-            lines.Add($"{offset = record.Offset} {record.Timestamp:O} {record.Key} {record.Value ?? "null"} {string.Join(',', headers)}");
+            offset = record.Offset;
+            lines.Add($"{offset} {record.Timestamp:O} {record.Key} {record.Value ?? "null"} {string.Join(',', headers)}");
         }
 
         return lines;

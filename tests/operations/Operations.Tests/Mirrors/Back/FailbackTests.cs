@@ -97,7 +97,8 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
     [InlineData(false)]
     public async Task After_a_forced_switch_records_flow_only_if_the_source_has_aborted_the_open_transaction_too(bool commits)
     {
-        var name = _mirror = $"back-forced-{commits}";
+        var name = $"back-forced-{commits}";
+        _mirror = name;
         await Source.Admin.CreateTopicAsync(name, 1);
         await using var producer = Source.CreateProducer(new() { TransactionalId = name, TransactionTimeout = TimeSpan.FromMinutes(10) });
         await using var open = await producer.BeginTransactionAsync();
@@ -215,7 +216,8 @@ public sealed class FailbackTests(TwoClusters clusters) : IAsyncLifetime
     /// <summary>Mirrors a topic whose partition 0 has two records, and switches it. The mirror has the topic's name.</summary>
     private async Task SwitchAsync(string name, int partitions = 1)
     {
-        await Source.Admin.CreateTopicAsync(_mirror = name, partitions);
+        _mirror = name;
+        await Source.Admin.CreateTopicAsync(name, partitions);
         await Backlogs.SendAsync(Source.Producer, name, "before", count: 2);
         await clusters.StartAsync(name, name);
         await clusters.SwitchAsync(name, name);

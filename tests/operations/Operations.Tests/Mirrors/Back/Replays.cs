@@ -39,8 +39,16 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
             async () =>
             {
                 var error = await Record.ExceptionAsync(() => Backlogs.ReplayAsync(own, dying, topic));
-                deaths += error is OperationCanceledException ? 1 : error is null ? 0 : throw error;
-                return error is null;
+                switch (error)
+                {
+                    case null:
+                        return true;
+                    case OperationCanceledException:
+                        deaths++;
+                        return false;
+                    default:
+                        throw error;
+                }
             },
             () => $"{deaths} supervisors have died.");
 
@@ -70,7 +78,8 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
             async () =>
             {
                 await Assert.ThrowsAsync<OperationCanceledException>(() => Backlogs.ReplayAsync(own, dying, topic));
-                return (first = await Backlogs.EndOfAsync(source, topic, stable: true)) < await Backlogs.EndOfAsync(source, topic);
+                first = await Backlogs.EndOfAsync(source, topic, stable: true);
+                return first < await Backlogs.EndOfAsync(source, topic);
             },
             () => "an open transaction");
 
@@ -126,7 +135,11 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
         await own.Admin.AlterConfigAsync(ConfigResource.Topic(topic), "cleanup.policy", "compact");
         StoredBatch? found = null;
         await Wait.UntilAsync(
-            async () => (found = await link.AtAsync(thinned, CancellationToken.None)) is { Header.RecordCount: 5 },
+            async () =>
+            {
+                found = await link.AtAsync(thinned, CancellationToken.None);
+                return found is { Header.RecordCount: 5 };
+            },
             () => $"compaction of {found?.Header}");
 
         var error = await Assert.ThrowsAsync<MirrorRejectedException>(() => Backlogs.ReplayAsync(own, source, topic, hasEpochs, "No gaps."));
@@ -146,7 +159,18 @@ internal sealed class Replays(MilenaClient own, string sourceServers)
     }
 
     /// <summary>A client of the source whose supervisor is stopped before it gets the response to certain requests.</summary>
-    private MilenaClient Dying(Func<ApiKey, IRequestMessage, bool> diesAt) => MilenaClient.Connect(
-        new WatchedTransport { Responded = (key, request) => diesAt(key, request) ? throw new OperationCanceledException() : Task.CompletedTask },
-        sourceServers);
+    private MilenaClient Dying(Func<ApiKey, IRequestMessage, bool> diesAt)
+    {
+        return MilenaClient.Connect(new WatchedTransport { Responded = OnResponse }, sourceServers);
+
+        Task OnResponse(ApiKey key, IRequestMessage request)
+        {
+            if (diesAt(key, request))
+            {
+                throw new OperationCanceledException();
+            }
+
+            return Task.CompletedTask;
+        }
+    }
 }

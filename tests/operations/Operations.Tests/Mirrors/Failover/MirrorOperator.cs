@@ -120,10 +120,18 @@ internal sealed class MirrorOperator(Deployment deployment) : IDisposable
     private async Task<List<string>> TopicNamesAsync() => [.. (await DescribeTopicsAsync()).Select(topic => topic.Name)];
 
     /// <summary>Records flow back up to the first open transaction. Offsets that compaction has emptied wait for the next batch.</summary>
-    private async Task<Dictionary<TopicPartition, long>> FlowEndsAsync(string topic) => topic == deployment.NameOf(Names.Stock)
-        ? (await deployment.Target!.ReadStableAsync(topic)).GroupBy(record => record.Partition)
-            .ToDictionary(records => records.Key, records => records.Last().Offset + 1)
-        : await deployment.Target!.EndsAsync(topic, isStable: true);
+    private async Task<Dictionary<TopicPartition, long>> FlowEndsAsync(string topic)
+    {
+        var isCompacted = topic == deployment.NameOf(Names.Stock);
+        if (!isCompacted)
+        {
+            return await deployment.Target!.EndsAsync(topic, isStable: true);
+        }
+
+        var stableRecords = await deployment.Target!.ReadStableAsync(topic);
+        return stableRecords.GroupBy(record => record.Partition)
+            .ToDictionary(records => records.Key, records => records.Last().Offset + 1);
+    }
 
     private Task WhenCopiedAsync(string topic, Dictionary<TopicPartition, long> ends, Site copy) => Wait.UntilAsync(
         async () =>

@@ -167,7 +167,7 @@ internal sealed class PlanGenerator
         Add([.. Some(topics, _random.Next(1, 3)).Select(topic => $"Lag {topic} {Any([0, 0, 1, 3])}")]);
     }
 
-    /// <summary>A Kafka serves all seeds. A source that crashes while records flow back may close the way.</summary>
+    /// <summary>Never restarts Kafka, which all seeds share, or the source during a failback, which a crash may make impossible.</summary>
     private void AddRestart()
     {
         var isSource = _phase == Phase.Following && !_isSourceKafka && OneIn(3);
@@ -189,7 +189,7 @@ internal sealed class PlanGenerator
         }
     }
 
-    /// <summary>Records that the source lacks close the way back when they are deleted.</summary>
+    /// <summary>Deleting records that the source lacks makes a failback impossible.</summary>
     private void AddPurge()
     {
         AddOneIn(2, _phase == Phase.Following, $"Lag {Names.Repartition} 0");

@@ -491,9 +491,18 @@ public sealed class MirroredPositionTests(TwoClusters clusters) : IAsyncLifetime
 
     private Dictionary<TopicPartition, CommittedOffset> At(long offset, string metadata = "") => new() { [Input] = new(offset, metadata) };
 
-    private async Task CommitAsync(MilenaClient cluster, long offset, bool isShare = false, string? group = null) => (await (isShare
-        ? cluster.Admin.AlterShareOffsetsAsync(_name, new Dictionary<TopicPartition, long> { [Input] = offset })
-        : cluster.Admin.AlterGroupOffsetsAsync(group ?? _name, At(offset)))).ThrowIfFailed();
+    private async Task CommitAsync(MilenaClient cluster, long offset, bool isShare = false, string? group = null)
+    {
+        if (isShare)
+        {
+            var offsets = new Dictionary<TopicPartition, long> { [Input] = offset };
+            (await cluster.Admin.AlterShareOffsetsAsync(_name, offsets)).ThrowIfFailed();
+        }
+        else
+        {
+            (await cluster.Admin.AlterGroupOffsetsAsync(group ?? _name, At(offset))).ThrowIfFailed();
+        }
+    }
 
     /// <returns>-1 for none.</returns>
     private async Task<long> OffsetAsync(MilenaClient cluster, bool isShare = false, string? group = null)

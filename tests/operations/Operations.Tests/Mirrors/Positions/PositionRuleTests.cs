@@ -57,7 +57,11 @@ public sealed class PositionRuleTests
             }
 
             var isLeaderless = random.Next(20) == 0;
-            seen.AddRange(isLeaderless ? [] : [results.Count]);
+            if (!isLeaderless)
+            {
+                seen.Add(results.Count);
+            }
+
             pending.Add([results.Count], outputs.ToDictionary(output => output, output => isLeaderless ? LogEnds.Unknown : new(written[output], 0)));
             pending.Release(outputs.ToDictionary(output => output, output => new LogEnds(arrived[output], arrived[output])));
             var before = stored ?? 0;

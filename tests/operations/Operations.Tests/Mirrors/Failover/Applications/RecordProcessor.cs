@@ -17,7 +17,11 @@ internal abstract class RecordProcessor(string name, Deployment deployment) : Ap
 
     public override Task StartAtTargetAsync(bool isForced)
     {
-        _repeatable.UnionWith(isForced ? Enumerable.Range(1, History.LastId).Except(_copied) : []);
+        if (isForced)
+        {
+            _repeatable.UnionWith(Enumerable.Range(1, History.LastId).Except(_copied));
+        }
+
         return Task.CompletedTask;
     }
 

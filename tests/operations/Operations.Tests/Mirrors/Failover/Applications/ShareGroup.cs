@@ -66,8 +66,9 @@ internal sealed class ShareGroup(string name, Deployment deployment) : GroupAppl
 
     private async Task LeaveAsync()
     {
-        if (_member is var (leaving, work))
+        if (_member is not null)
         {
+            var (leaving, work) = _member.Value;
             _member = null;
             await leaving.CancelAsync();
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => work.InTime($"{Name} leaves"));
@@ -92,7 +93,11 @@ internal sealed class ShareGroup(string name, Deployment deployment) : GroupAppl
                 _mayComeAgain.UnionWith(ids);
             }
 
-            _mayComeAgain.UnionWith(site is MilenaSite ? [] : ids);
+            if (site is not MilenaSite)
+            {
+                _mayComeAgain.UnionWith(ids);
+            }
+
             ids.ForEach(_results.Add);
         }
     }

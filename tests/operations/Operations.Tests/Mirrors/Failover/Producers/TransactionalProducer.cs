@@ -63,8 +63,9 @@ internal sealed class TransactionalProducer(string name, Deployment deployment) 
 
     public override async ValueTask DisposeAsync()
     {
-        if (_instance is var (client, producer, _))
+        if (_instance is not null)
         {
+            var (client, producer, _) = _instance.Value;
             await (_transaction?.DisposeAsync() ?? ValueTask.CompletedTask);
             await producer.DisposeAsync();
             await client.DisposeAsync();

@@ -74,8 +74,13 @@ internal sealed class Writers : IAsyncDisposable
 
     private async Task WhenMarkersAreWrittenAsync()
     {
+        if (History.HasOpenTransaction)
+        {
+            return;
+        }
+
         var topics = History.Records.Where(record => record.IsTransactional).Select(record => record.Partition.Topic).Distinct();
-        foreach (var topic in History.HasOpenTransaction ? [] : topics)
+        foreach (var topic in topics)
         {
             await _deployment.Active.WhenTransactionsHaveEndedAsync(topic);
         }

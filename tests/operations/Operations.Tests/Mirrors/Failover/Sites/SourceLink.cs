@@ -80,7 +80,9 @@ internal sealed class SourceLink : IDisposable
             var frame = await ReadFrameAsync(from);
             if ((ApiKey)BinaryPrimitives.ReadInt16BigEndian(frame.AsSpan(4)) == ApiKey.Fetch)
             {
-                fetchVersions[BinaryPrimitives.ReadInt32BigEndian(frame.AsSpan(8))] = BinaryPrimitives.ReadInt16BigEndian(frame.AsSpan(6));
+                var correlationId = BinaryPrimitives.ReadInt32BigEndian(frame.AsSpan(8));
+                var apiVersion = BinaryPrimitives.ReadInt16BigEndian(frame.AsSpan(6));
+                fetchVersions[correlationId] = apiVersion;
             }
 
             await to.WriteAsync(frame, _closed.Token);
@@ -89,17 +91,20 @@ internal sealed class SourceLink : IDisposable
 
     private async Task ForwardResponsesAsync(Stream from, Stream to, ConcurrentDictionary<int, short> fetchVersions)
     {
-        var theirs = Advertised(_sourcePort);
-        var ours = Advertised(_port);
+        var sourceAddress = Advertised(_sourcePort);
+        var proxyAddress = Advertised(_port);
         while (true)
         {
             var frame = await ReadFrameAsync(from);
-            for (int at; (at = frame.AsSpan().IndexOf(theirs)) >= 0;)
+            var position = frame.AsSpan().IndexOf(sourceAddress);
+            while (position >= 0)
             {
-                ours.CopyTo(frame, at);
+                proxyAddress.CopyTo(frame, position);
+                position = frame.AsSpan().IndexOf(sourceAddress);
             }
 
-            if (fetchVersions.TryRemove(BinaryPrimitives.ReadInt32BigEndian(frame.AsSpan(4)), out var version) && Trim(frame, version) is { } trimmed)
+            var correlationId = BinaryPrimitives.ReadInt32BigEndian(frame.AsSpan(4));
+            if (fetchVersions.TryRemove(correlationId, out var version) && Trim(frame, version) is { } trimmed)
             {
                 frame = trimmed;
                 await Task.Delay(Latency, _closed.Token);
