@@ -35,7 +35,8 @@ public sealed class ServiceNode : IAsyncDisposable
     {
         _cluster = cluster;
         _health = health;
-        (health.Node, health.Metrics) = (Node.Health, Node.Metrics);
+        health.Node = Node.Health;
+        health.Metrics = Node.Metrics;
         Client = Node.CreateClient();
     }
 

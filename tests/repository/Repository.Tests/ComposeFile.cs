@@ -52,10 +52,16 @@ internal static class ComposeFile
             Command = command.Length > 0 ? command : null,
             User = (string?)service["user"],
             Variables = (service["environment"]?.AsObject() ?? []).ToDictionary(pair => pair.Key, pair => (string)pair.Value!),
-            Mounts = [.. (service["volumes"]?.AsArray() ?? []).Select(volume => (string?)volume!["type"] == "volume"
-                ? host.Volume((string)volume["source"]!, (string)volume["target"]!)
-                : new Mount((string)volume["source"]!, (string)volume["target"]!, IsReadOnly: true))],
+            Mounts = [.. (service["volumes"]?.AsArray() ?? []).Select(volume => CreateMount(host, volume!))],
         };
+    }
+
+    private static Mount CreateMount(ContainerHost host, JsonNode volume)
+    {
+        var isNamedVolume = (string?)volume["type"] == "volume";
+        var source = (string)volume["source"]!;
+        var target = (string)volume["target"]!;
+        return isNamedVolume ? host.Volume(source, target) : new Mount(source, target, IsReadOnly: true);
     }
 
     private static IEnumerable<string> WordsOf(JsonNode? words) => words?.AsArray().GetValues<string>() ?? [];

@@ -6,7 +6,7 @@ namespace Milena.Repository.Tests;
 
 internal sealed record Mount(string Source, string Target, bool IsReadOnly = false);
 
-/// <summary>What a container has besides its image. What is null is the image's.</summary>
+/// <summary>The settings of a container. A null setting takes the image's default.</summary>
 internal sealed record ContainerSpec(string Name)
 {
     public IReadOnlyList<string>? Command { get; init; }
@@ -119,14 +119,14 @@ internal sealed class ContainerHost : IDisposable
     /// <summary>Repeats commands on the machine until they succeed.</summary>
     public void Await(string script)
     {
-        var said = "";
-        Wait.Until(Succeeds, () => $"{script}: {said}\n{Logs}");
+        var lastOutput = "";
+        Wait.Until(Succeeds, () => $"{script}: {lastOutput}\n{Logs}");
 
         bool Succeeds()
         {
             using var attempt = new RunningProgram(OnMachine("bash", "-c", $"( set -eo pipefail; {script} ); [ $? = 0 ] || ! sleep 1"));
             var code = attempt.WaitForExit();
-            said = attempt.Text;
+            lastOutput = attempt.Text;
             return code == 0;
         }
     }

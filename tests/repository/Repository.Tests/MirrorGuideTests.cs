@@ -39,49 +39,55 @@ public sealed class MirrorGuideTests
             kafka-console-consumer.sh --bootstrap-server kafka:9092 --topic preorders --group billing --from-beginning --max-messages 40
             """);
 
-        Assert.Contains("It takes preorders, refunds.", Step(next, "start old"), StringComparison.Ordinal);
-        Until(next, "old", @"(?s)health\W+in sync.*refunds");
-        Assert.Matches(@"preorders\s+following\s+in sync\s+0\s", Step(next, "milena mirror status old"));
-        var responses = Step(next, "for cluster in").Split("== ", StringSplitOptions.RemoveEmptyEntries);
+        Assert.Contains("It takes preorders, refunds.", RunGuideBlock(next, "start old"), StringComparison.Ordinal);
+        WaitForStatus(next, "old", @"(?s)health\W+in sync.*refunds");
+        Assert.Matches(@"preorders\s+following\s+in sync\s+0\s", RunGuideBlock(next, "milena mirror status old"));
+        var responses = RunGuideBlock(next, "for cluster in").Split("== ", StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(2, responses.Length);
         Assert.All(responses, response => Assert.Matches(@"(?s)preorders:0:150\n.*billing\s+preorders\s+0\s+40\s+150\s", response));
         Assert.Single(responses.Select(response => Regex.Match(response, "[0-9a-f]{64}").Value).Distinct());
 
-        var moved = Step(next, "--state");
+        var moved = RunGuideBlock(next, "--state");
         Assert.Contains("Empty", moved, StringComparison.Ordinal);
         Assert.EndsWith(Lines(41, 10), moved, StringComparison.Ordinal);
-        Assert.EndsWith("preorders:0:151\n", Step(next, "switch old preorders"), StringComparison.Ordinal);
+        Assert.EndsWith("preorders:0:151\n", RunGuideBlock(next, "switch old preorders"), StringComparison.Ordinal);
 
-        Step(next, "back old preorders\n");
-        Step(next, "--finish");
-        Assert.Matches(@"(?s)preorders:0:151\n.*billing\s+preorders\s+0\s+50\s+151\s", Step(next, "as in the new cluster"));
+        RunGuideBlock(next, "back old preorders\n");
+        RunGuideBlock(next, "--finish");
+        Assert.Matches(@"(?s)preorders:0:151\n.*billing\s+preorders\s+0\s+50\s+151\s", RunGuideBlock(next, "as in the new cluster"));
 
-        Assert.Contains("Stopped the mirror 'old'.", Step(next, "stop old"), StringComparison.Ordinal);
+        Assert.Contains("Stopped the mirror 'old'.", RunGuideBlock(next, "stop old"), StringComparison.Ordinal);
 
         using var second = new ReaderOfGuide(services: ["registry", "connect"]);
-        Step(second, "start first");
-        Until(second, "first", @"(?s)health\W+in sync.*refunds");
-        Assert.Matches(@"preorders\s+0\s+151\s", Step(second, "drill first"));
+        RunGuideBlock(second, "start first");
+        WaitForStatus(second, "first", @"(?s)health\W+in sync.*refunds");
+        Assert.Matches(@"preorders\s+0\s+151\s", RunGuideBlock(second, "drill first"));
         kafka.Stop();
         Wait.Until(() => Run(second, "milena doctor || true").Contains("The mirror first", StringComparison.Ordinal), () => "an alert");
-        Assert.Matches(@"preorders\s+0\s+151\s", Step(second, "--now"));
+        Assert.Matches(@"preorders\s+0\s+151\s", RunGuideBlock(second, "--now"));
         Assert.Equal(Lines(51, 100) + "the first order here\nat the second site\n", Run(second, """
             echo 'at the second site' | kafka-console-producer.sh --bootstrap-server milena:9092 --topic preorders
             kafka-console-consumer.sh --bootstrap-server milena:9092 --topic preorders --group billing --max-messages 102
             """));
         Assert.Empty(unread);
 
-        string Step(ReaderOfGuide reader, string mark)
+        string RunGuideBlock(ReaderOfGuide reader, string mark)
         {
             var block = Assert.Single(Guides.SelectMany(guide => guide.Blocks), block => block.Text.Contains(mark, StringComparison.Ordinal));
             unread.Remove(block);
             return Run(reader, block.Text);
         }
 
-        void Until(ReaderOfGuide reader, string mirror, string pattern)
+        void WaitForStatus(ReaderOfGuide reader, string mirror, string pattern)
         {
             var status = "";
-            Wait.Until(() => Regex.IsMatch(status = Run(reader, $"milena mirror status {mirror} || true"), pattern), () => status);
+            Wait.Until(
+                () =>
+                {
+                    status = Run(reader, $"milena mirror status {mirror} || true");
+                    return Regex.IsMatch(status, pattern);
+                },
+                () => status);
         }
 
         string Run(ReaderOfGuide reader, string commands) => reader.Run(

@@ -30,9 +30,11 @@ public sealed class NodeMetricsTests
         // A request is counted when its response has left.
         var page = "";
         Wait.Until(
-            () => Regex.Count(
-                page = http.GetStringAsync(new Uri($"http://127.0.0.1:{metrics}/metrics")).GetAwaiter().GetResult(),
-                "(?m)^http_server_request_duration_seconds_count.*api=\"schema registry\".* 1$") == 2,
+            () =>
+            {
+                page = http.GetStringAsync(new Uri($"http://127.0.0.1:{metrics}/metrics")).GetAwaiter().GetResult();
+                return Regex.Count(page, "(?m)^http_server_request_duration_seconds_count.*api=\"schema registry\".* 1$") == 2;
+            },
             () => page);
         Assert.Matches(
             "(?m)^http_server_request_duration_seconds_count.*http_response_status_code=\"404\",http_route=\"/?subjects/[^\"]*/versions\".* 1$",

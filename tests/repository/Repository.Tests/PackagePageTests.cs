@@ -100,15 +100,14 @@ public sealed class PackagePageTests
             .Concat(projects.SelectMany(LibrariesOf))
             .Where(file => !file.EndsWith(".Native.dll", StringComparison.Ordinal))
             .DistinctBy(Path.GetFileName);
+        var usings = CSharpProgram.ImplicitUsings + (isWeb ? WebUsings : "");
+        var isProgram = tree.GetRoot().ChildNodes().OfType<GlobalStatementSyntax>().Any();
+        var outputKind = isProgram ? OutputKind.ConsoleApplication : OutputKind.DynamicallyLinkedLibrary;
         var compilation = CSharpCompilation.Create(
             "example",
-            [CSharpSyntaxTree.ParseText(CSharpProgram.ImplicitUsings + (isWeb ? WebUsings : "")), tree],
+            [CSharpSyntaxTree.ParseText(usings), tree],
             files.Select(file => Loaded.GetOrAdd(file, path => MetadataReference.CreateFromFile(path))),
-            new CSharpCompilationOptions(
-                tree.GetRoot().ChildNodes().OfType<GlobalStatementSyntax>().Any()
-                    ? OutputKind.ConsoleApplication
-                    : OutputKind.DynamicallyLinkedLibrary,
-                nullableContextOptions: NullableContextOptions.Enable));
+            new CSharpCompilationOptions(outputKind, nullableContextOptions: NullableContextOptions.Enable));
         var errors = compilation.GetDiagnostics().Where(problem => problem.Severity == DiagnosticSeverity.Error).ToList();
         Assert.True(errors.Count == 0, string.Join('\n', errors));
         return compilation;

@@ -50,7 +50,11 @@ public sealed class SecuredClusterTests : IDisposable
         });
         var status = HttpStatusCode.OK;
         await Wait.UntilAsync(
-            async () => (status = await SubjectsAsync(http, password, ports + 3)) < HttpStatusCode.InternalServerError,
+            async () =>
+            {
+                status = await SubjectsAsync(http, password, ports + 3);
+                return status < HttpStatusCode.InternalServerError;
+            },
             () => $"the registry knows its cluster: {status}");
         Assert.Equal(HttpStatusCode.OK, status);
         Assert.Equal(HttpStatusCode.Unauthorized, await SubjectsAsync(http, "guessed", ports + 3));

@@ -36,7 +36,7 @@ public sealed class ThreeNodesTests : IDisposable
     {
         Skip.If(OperatingSystem.IsWindows(), "The script is for a POSIX shell.");
         var port = FreePorts.InARow(Ports);
-        // The second node's for other nodes.
+        // The second node's cluster port.
         using var listener = new TcpListener(IPAddress.Loopback, port + 12);
         listener.Start();
         using var script = Start(port);
@@ -59,14 +59,14 @@ public sealed class ThreeNodesTests : IDisposable
         },
     });
 
-    /// <summary>Retries until it gets this output: a node whose cluster elects somebody at the moment refuses.</summary>
-    private static async Task RespondAsync(string expected, Func<Task<HttpResponseMessage>> ask)
+    /// <summary>Retries until it gets this response: a node refuses requests during an election.</summary>
+    private static async Task RespondAsync(string expected, Func<Task<HttpResponseMessage>> sendRequest)
     {
         var reported = "";
         await Wait.UntilAsync(
             async () =>
             {
-                using var response = await ask();
+                using var response = await sendRequest();
                 reported = await response.Content.ReadAsStringAsync();
                 return reported == expected;
             },

@@ -14,12 +14,12 @@ public sealed class QueryRatesTests
         var catalog = new SqlCatalog([new("IN", false, "in", "", "", false, [], "")], [new("Q", "", "RUNNING", ["IN"], ["OUT"], "g", null)]);
         PartitionLag[] later = [new(new("in", 0), 1_100, null), new(new("in", 1), 9_000, null), new(new("g-repartition", 0), 100, null)];
 
-        Assert.Empty(After(0, [new(new("in", 0), 1_000, null), new(new("g-repartition", 0), 0, null)]));
-        Assert.Equal(10, After(10, later)["Q"]);
-        Assert.Equal(0, After(55, later)["Q"]);
-        Assert.Empty(After(5, []));
+        Assert.Empty(AdvanceAndUpdate(0, [new(new("in", 0), 1_000, null), new(new("g-repartition", 0), 0, null)]));
+        Assert.Equal(10, AdvanceAndUpdate(10, later)["Q"]);
+        Assert.Equal(0, AdvanceAndUpdate(55, later)["Q"]);
+        Assert.Empty(AdvanceAndUpdate(5, []));
 
-        IReadOnlyDictionary<string, double> After(int seconds, PartitionLag[] partitions)
+        IReadOnlyDictionary<string, double> AdvanceAndUpdate(int seconds, PartitionLag[] partitions)
         {
             time.Advance(TimeSpan.FromSeconds(seconds));
             return rates.Update(catalog, new Dictionary<string, GroupLag> { ["g"] = new("g", partitions) });

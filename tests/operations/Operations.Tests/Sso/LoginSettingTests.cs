@@ -33,7 +33,14 @@ public sealed class LoginSettingTests : IDisposable
         await store.SaveAsync(Login);
         var given = new ClientSettings(UserFiles.SettingsOf(file));
         var security = given.WithLogin(store, server).Security;
-        Assert.True(isUsed ? security.Tls is not null && await security.Sasl!.Token!(default) == "saved" : security == given.Security);
+        if (isUsed)
+        {
+            Assert.True(security.Tls is not null && await security.Sasl!.Token!(default) == "saved");
+        }
+        else
+        {
+            Assert.True(security == given.Security);
+        }
     }
 
     [Theory]

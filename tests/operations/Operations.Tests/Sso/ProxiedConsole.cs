@@ -55,9 +55,12 @@ internal sealed class ProxiedConsole(SsoFixture sso) : IAsyncDisposable
             Cookies.SetCookies(url, cookie);
         }
 
-        return response.Headers.Location is { } next
-            ? await GetAsync(new Uri(url, next).AbsoluteUri)
-            : WebUtility.HtmlDecode(await response.Content.ReadAsStringAsync());
+        if (response.Headers.Location is { } redirect)
+        {
+            return await GetAsync(new Uri(url, redirect).AbsoluteUri);
+        }
+
+        return WebUtility.HtmlDecode(await response.Content.ReadAsStringAsync());
     }
 
     public ValueTask DisposeAsync()

@@ -72,9 +72,13 @@ public sealed class GroupPageTests(ConsoleFixture console)
     {
         await console.Client.Admin.CreateTopicAsync("crowd", 1);
         await Task.WhenAll(Enumerable.Range(0, 10).Select(async _ => await console.Client.SendAsync("crowd", "key", "value")));
-        await Task.WhenAll(Enumerable.Range(0, 10).Select(async number => (await console.Client.Admin.AlterGroupOffsetsAsync(
-            $"crowd.{(number < 7 ? "ads" : "shop")}.{number}",
-            new Dictionary<TopicPartition, long> { [new("crowd", 0)] = number < 7 ? 9 : 9 - number })).ThrowIfFailed()));
+        await Task.WhenAll(Enumerable.Range(0, 10).Select(async number =>
+        {
+            var team = number < 7 ? "ads" : "shop";
+            var offset = number < 7 ? 9 : 9 - number;
+            var offsets = new Dictionary<TopicPartition, long> { [new("crowd", 0)] = offset };
+            (await console.Client.Admin.AlterGroupOffsetsAsync($"crowd.{team}.{number}", offsets)).ThrowIfFailed();
+        }));
 
         var page = await console.OpenAsync("groups?q=crowd");
         var prefixes = page.GetByRole(AriaRole.Navigation, new() { Name = "By prefix" }).GetByRole(AriaRole.Link);

@@ -32,7 +32,8 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
     public async Task Commands_pages_probes_metrics_and_the_webhook_say_the_same_of_each_thing_that_breaks()
     {
         await using var webhook = await MockHttpServer.StartAsync(ReceiveAlertAsync);
-        await using var node = _node = await StartAsync(webhook.Address);
+        await using var node = await StartAsync(webhook.Address);
+        _node = node;
         var page = await browser.OpenAsync($"{node.Health}health/live");
         var client = node.Client;
         await client.SendAsync<string, string>("orders", "a", """{"v": 60.0}""");
@@ -89,7 +90,7 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
             late);
         Assert.DoesNotContain("connect-password", await DoctorAsync());
 
-        // What is put right passes everywhere. A full disk comes last, because it refuses the records of connectors too.
+        // A fixed fault disappears from every view. A full disk comes last, because it refuses the records of connectors too.
         await RunAsync("connect", "delete", "store", "database", "password", "--yes", "--worker", $"{_node.Connect}");
         await RunAsync("connect", "apply", "schema", "--set", "value.converter=StringConverter", "--worker", $"{_node.Connect}");
         await RunAsync("sql", $"{node.Sql}", "-e", "PAUSE ALL;");
@@ -166,7 +167,7 @@ public sealed partial class HealthStatusTests(ConsoleFixture browser) : IDisposa
     /// <summary>Waits until the result has these findings and no others, and every place shows it word for word.</summary>
     private async Task AllSayAsync(IPage page, params string[] patterns)
     {
-        // The other places judge the cluster when they are asked, and announce nothing.
+        // Only the webhook announces changes. The other views are polled.
         await _alerted.WhenAsync(() => Matches(Steady(_firing.Values)), () => string.Join('\n', _firing.Values), string.Join("; ", patterns));
         var seen = "";
         await Wait.UntilAsync(

@@ -146,7 +146,8 @@ public sealed class HubPageTests(ConsoleFixture browser) : IDisposable
             {
                 var preview = new Uri(member.Connect, "connector-plugins/FileStreamSource/preview?count=1");
                 using var response = await _http.PostAsJsonAsync(preview, settings);
-                return (last = await response.Content.ReadAsStringAsync()).Contains(expected, StringComparison.Ordinal);
+                last = await response.Content.ReadAsStringAsync();
+                return last.Contains(expected, StringComparison.Ordinal);
             },
             () => $"node {member.Id} answers '{expected}', not {last}");
     }

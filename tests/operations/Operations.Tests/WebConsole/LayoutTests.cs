@@ -54,11 +54,11 @@ public sealed class LayoutTests(ConsoleFixture console)
     public async Task A_page_that_has_lost_its_node_says_so_and_comes_back()
     {
         var listen = new IPEndPoint(IPAddress.Loopback, FreePorts.One());
-        var ways = new ClusterClients(console.Client, null, null, null);
+        var clients = new ClusterClients(console.Client, null, null, null);
         IPage page;
         await using (var server = await ConsoleServer.BindAsync(listen))
         {
-            server.Open(ways);
+            server.Open(clients);
             page = await console.OpenAsync(new Uri(server.Address, "topics").AbsoluteUri);
             await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Topics", Level = 1 })).ToBeVisibleAsync();
             await Expect(page.GetByRole(AriaRole.Alert)).ToBeHiddenAsync();
@@ -69,7 +69,7 @@ public sealed class LayoutTests(ConsoleFixture console)
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Topics", Level = 1 })).ToBeVisibleAsync();
 
         await using var again = await ConsoleServer.BindAsync(listen);
-        again.Open(ways);
+        again.Open(clients);
         await Expect(page.GetByRole(AriaRole.Alert)).ToBeHiddenAsync();
         await page.GetByRole(AriaRole.Navigation).GetByRole(AriaRole.Link, new() { Name = "Groups", Exact = true }).ClickAsync();
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "Groups", Level = 1 })).ToBeVisibleAsync();

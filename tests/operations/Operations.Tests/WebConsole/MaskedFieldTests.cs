@@ -89,9 +89,14 @@ public sealed class MaskedFieldTests(ConsoleFixture console)
     public void No_page_reads_records_without_the_masks()
     {
         var folder = Checkout.PathOf("src", "operations", "WebConsole", "Components");
-        Assert.DoesNotContain(
-            Directory.EnumerateFiles(folder, "*", SearchOption.AllDirectories),
-            file => File.ReadAllText(file) is var text && "new TopicReader(|new RecordDecoder(|.CreateConsumer".Split('|').Any(text.Contains));
+        string[] unmaskedReads = ["new TopicReader(", "new RecordDecoder(", ".CreateConsumer"];
+        Assert.DoesNotContain(Directory.EnumerateFiles(folder, "*", SearchOption.AllDirectories), HasUnmaskedRead);
+
+        bool HasUnmaskedRead(string file)
+        {
+            var text = File.ReadAllText(file);
+            return unmaskedReads.Any(text.Contains);
+        }
     }
 
     private static async Task RejectedAsync<T>(Func<Task> request)

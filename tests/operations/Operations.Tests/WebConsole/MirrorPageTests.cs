@@ -72,7 +72,11 @@ public sealed class MirrorPageTests(ConsoleFixture console)
     {
         var response = "";
         return Wait.UntilAsync(
-            async () => (response = await http.GetStringAsync(new Uri(path, UriKind.Relative))).Contains(text, StringComparison.Ordinal),
+            async () =>
+            {
+                response = await http.GetStringAsync(new Uri(path, UriKind.Relative));
+                return response.Contains(text, StringComparison.Ordinal);
+            },
             () => $"{text} in {response}");
     }
 

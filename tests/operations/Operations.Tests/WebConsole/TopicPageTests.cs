@@ -25,7 +25,7 @@ public sealed class TopicPageTests(ConsoleFixture console)
         await Expect(page.GetByRole(AriaRole.Heading, new() { Name = "journey-topic", Level = 1 })).ToBeVisibleAsync();
         await console.Client.SendAsync("journey-topic", "key", "value");
 
-        // What the broker refuses is notified at the field; what it takes stands there afterwards.
+        // A rejected value gets its error at the field. An accepted value appears in the table.
         await page.GetByRole(AriaRole.Tab, new() { Name = "Configuration" }).ClickAsync();
         await page.GetByRole(AriaRole.Button, new() { Name = "Change retention.ms" }).ClickAsync();
         await page.GetByLabel("retention.ms", new() { Exact = true }).EnterAsync("soon");

@@ -67,17 +67,30 @@ public static class BareLoops
 
     private static IEnumerable<SyntaxNode> MethodsNamedBy(SyntaxNode name, Compilation project)
     {
-        // Binding is slow, and needed only for the members of other objects.
-        // The project is compiled without its references, so a call has only candidates.
-        var symbols = name is IdentifierNameSyntax own
-            ? project.GetSymbolsWithName(own.Identifier.Text, SymbolFilter.Member).Where(member => member.ContainingType.Name == TypeOf(own))
-            : project.GetSymbolsWithName(((MemberAccessExpressionSyntax)name).Name.Identifier.Text, SymbolFilter.Member).Any(MayWait)
-                ? project.GetSemanticModel(name.SyntaxTree).GetMemberGroup(name)
-                : [];
+        var symbols = FindMembers(name, project);
         var functions = name.FirstAncestorOrSelf<MemberDeclarationSyntax>()!.DescendantNodes().OfType<LocalFunctionStatementSyntax>()
             .Where(function => function.Identifier.Text == name.ToString());
         return symbols.SelectMany(symbol => symbol.DeclaringSyntaxReferences).Select(declaration => declaration.GetSyntax()).Concat(functions)
             .Where(method => !method.Contains(name));
+    }
+
+    private static IEnumerable<ISymbol> FindMembers(SyntaxNode name, Compilation project)
+    {
+        // Binding is slow, and needed only for the members of other objects.
+        if (name is IdentifierNameSyntax identifier)
+        {
+            return project.GetSymbolsWithName(identifier.Identifier.Text, SymbolFilter.Member)
+                .Where(member => member.ContainingType.Name == TypeOf(identifier));
+        }
+
+        var memberName = ((MemberAccessExpressionSyntax)name).Name.Identifier.Text;
+        if (!project.GetSymbolsWithName(memberName, SymbolFilter.Member).Any(MayWait))
+        {
+            return [];
+        }
+
+        // The project is compiled without its references, so a call has only candidates.
+        return project.GetSemanticModel(name.SyntaxTree).GetMemberGroup(name);
     }
 
     /// <summary>A method that gives a plain value runs nothing in the background.</summary>

@@ -25,10 +25,17 @@ public sealed class DocumentationTests
 
     private static bool IsTypeForUsers(SyntaxNode node) => node is BaseTypeDeclarationSyntax type && IsPublic(type);
 
-    private static bool IsPublic(MemberDeclarationSyntax member) =>
-        !member.Modifiers.Any(SyntaxKind.PrivateKeyword) && !member.Modifiers.Any(SyntaxKind.InternalKeyword)
-        && (member.Modifiers.Any(SyntaxKind.PublicKeyword) || member.Modifiers.Any(SyntaxKind.ProtectedKeyword)
-            || member.Parent is InterfaceDeclarationSyntax or EnumDeclarationSyntax);
+    private static bool IsPublic(MemberDeclarationSyntax member)
+    {
+        if (member.Modifiers.Any(SyntaxKind.PrivateKeyword) || member.Modifiers.Any(SyntaxKind.InternalKeyword))
+        {
+            return false;
+        }
+
+        return member.Modifiers.Any(SyntaxKind.PublicKeyword)
+            || member.Modifiers.Any(SyntaxKind.ProtectedKeyword)
+            || member.Parent is InterfaceDeclarationSyntax or EnumDeclarationSyntax;
+    }
 
     /// <remarks>The further parts of a partial type say their <c>content</c>.</remarks>
     private static bool LacksSummary(string comment) => comment.Contains("///", StringComparison.Ordinal)

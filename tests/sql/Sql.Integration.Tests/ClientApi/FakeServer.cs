@@ -4,7 +4,7 @@ using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ClientApi;
 
-/// <summary>A server whose serves the test writes, in the form of ksqlDB's.</summary>
+/// <summary>A server whose responses the test writes, in ksqlDB's format.</summary>
 internal sealed class FakeServer : IAsyncDisposable
 {
     private readonly ConcurrentDictionary<string, TaskCompletionSource> _requested = new();

@@ -107,11 +107,24 @@ public sealed class InsertTests
     private static string[] BodiesOf(FakeServer server) =>
         [.. server.Requests.Where(request => request.Path == "/inserts-stream").Select(request => request.Body)];
 
-    /// <param name="acknowledgement">Of all rows; one each if there is none.</param>
-    private static Task<FakeServer> StartAsync(string? acknowledgement = null) => FakeServer.StartAsync((context, body) => context.Response.WriteAsync(context.Request.Path == "/ksql"
-        ? Description
-        : acknowledgement
-        ?? string.Concat(Enumerable.Range(0, body.Count(letter => letter == '\n') - 1).Select(row => $"{{\"status\":\"ok\",\"seq\":{row}}}\n"))));
+    /// <param name="acknowledgement">The whole response to an insert. Null acknowledges each row.</param>
+    private static Task<FakeServer> StartAsync(string? acknowledgement = null) =>
+        FakeServer.StartAsync((context, body) =>
+        {
+            if (context.Request.Path == "/ksql")
+            {
+                return context.Response.WriteAsync(Description);
+            }
+
+            return context.Response.WriteAsync(acknowledgement ?? AcknowledgeEachRow(body));
+        });
+
+    private static string AcknowledgeEachRow(string body)
+    {
+        // The first line names the target.
+        var rowCount = body.Count(letter => letter == '\n') - 1;
+        return string.Concat(Enumerable.Range(0, rowCount).Select(row => $"{{\"status\":\"ok\",\"seq\":{row}}}\n"));
+    }
 
     private sealed class OnlyHttp2 : HttpMessageHandler
     {
@@ -121,18 +134,26 @@ public sealed class InsertTests
         {
             var isExact = request.VersionPolicy == HttpVersionPolicy.RequestVersionExact;
             Requests.Add($"{request.RequestUri!.AbsolutePath.TrimStart('/')} {request.Version}{(isExact ? "" : " or lower")}");
-            var isSql = request.RequestUri!.AbsolutePath == "/ksql";
-            return Task.FromResult(new HttpResponseMessage(isSql || isExact ? HttpStatusCode.OK : HttpStatusCode.BadRequest)
+            if (request.RequestUri!.AbsolutePath == "/ksql")
             {
-                RequestMessage = request,
-                Content = new StringContent(
-                    isSql
-                        ? Description
-                        : isExact
-                        ? """{"status":"ok","seq":0}"""
-                        : """{"@type":"generic_error","error_code":40004,"message":"This endpoint is only available when using HTTP2"}""",
-                    Encoding.UTF8),
-            });
+                return Respond(HttpStatusCode.OK, Description);
+            }
+
+            if (isExact)
+            {
+                return Respond(HttpStatusCode.OK, """{"status":"ok","seq":0}""");
+            }
+
+            return Respond(
+                HttpStatusCode.BadRequest,
+                """{"@type":"generic_error","error_code":40004,"message":"This endpoint is only available when using HTTP2"}""");
+
+            Task<HttpResponseMessage> Respond(HttpStatusCode status, string body) =>
+                Task.FromResult(new HttpResponseMessage(status)
+                {
+                    RequestMessage = request,
+                    Content = new StringContent(body, Encoding.UTF8),
+                });
         }
     }
 }
