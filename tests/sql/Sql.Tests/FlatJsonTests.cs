@@ -5,7 +5,7 @@ using Milena.Sql.Types;
 
 namespace Milena.Sql.Tests;
 
-/// <summary>What the short way reads and writes equals the general reader's and writer's result.</summary>
+/// <summary>The fast path for flat JSON gives the same results as the general reader and writer.</summary>
 public sealed class FlatJsonTests
 {
     private static readonly SqlType[] Types = [SqlType.String, SqlType.Boolean, SqlType.Integer, SqlType.Bigint, SqlType.Double, SqlType.Timestamp];
@@ -28,7 +28,16 @@ public sealed class FlatJsonTests
         for (var i = 0; i < 5000; i++)
         {
             var columns = Enumerable.Range(0, random.Next(1, 4)).Select(index => new Column($"{Any("C", "C", "c")}{index}", Any(Types))).ToList();
-            string ValueOf(SqlType type) => Any(type == SqlType.String ? Texts : type == SqlType.Boolean ? ["true", "false"] : Numbers);
+            string ValueOf(SqlType type)
+            {
+                if (type == SqlType.String)
+                {
+                    return Any(Texts);
+                }
+
+                return type == SqlType.Boolean ? Any("true", "false") : Any(Numbers);
+            }
+
             var members = columns.Select(column => $"\"{Any(column.Name, column.Name.ToLowerInvariant())}\":{Any("", " ")}{ValueOf(column.Type)}");
             var json = Encoding.UTF8.GetBytes($"{{{string.Join(Any(",", ", "), members)}}}");
             if (random.Next(2) == 0)
@@ -45,16 +54,16 @@ public sealed class FlatJsonTests
                 continue;
             }
 
-            // The short way declines a leading line break, and a row with a list.
+            // The fast path declines a leading line break, and a row with a list.
             var row = general.Read([(byte)'\n', .. json]);
             Assert.Equal(row, flat.TryRead(json));
             read++;
-            var own = new ArrayBufferWriter<byte>();
+            var actual = new ArrayBufferWriter<byte>();
             var expected = new ArrayBufferWriter<byte>();
-            if (flat.TryWrite(row, own))
+            if (flat.TryWrite(row, actual))
             {
                 new JsonFormat([.. columns, new("L", new ArrayType(SqlType.String))], true, false).Write([.. row, new List<object?>()], expected);
-                Assert.Equal(Encoding.UTF8.GetString(expected.WrittenSpan).Replace(",\"L\":[]", ""), Encoding.UTF8.GetString(own.WrittenSpan));
+                Assert.Equal(Encoding.UTF8.GetString(expected.WrittenSpan).Replace(",\"L\":[]", ""), Encoding.UTF8.GetString(actual.WrittenSpan));
                 written++;
             }
         }

@@ -33,16 +33,18 @@ public sealed class FunctionFuzzTests
     public void None_stops_a_query(int seed)
     {
         var random = new Random(seed);
-        foreach (var (name, form)
-            in FunctionCatalog.Standard.Descriptions.Where(description => description.Kind == FunctionKind.Scalar)
-                .SelectMany(description => description.Forms.Select(form => (description.Name, form)))
-                .Where(entry => !entry.form.Parameters.Any(type => type is LambdaType)))
+        var scalarForms = FunctionCatalog.Standard.Descriptions
+            .Where(description => description.Kind == FunctionKind.Scalar)
+            .SelectMany(description => description.Forms.Select(form => (description.Name, form)))
+            .Where(entry => !entry.form.Parameters.Any(type => type is LambdaType));
+        foreach (var (name, form) in scalarForms)
         {
             for (var round = 0; round < 100; round++)
             {
                 var any = Pick(random, [.. Known.Keys]);
                 var bound = new[] { "T", "U", "V", "S", "ANY", "ORDERED" }.ToDictionary(letter => letter, _ => any);
-                (bound["K"], bound["DECIMAL"]) = (SqlType.String, new DecimalType(10, 2));
+                bound["K"] = SqlType.String;
+                bound["DECIMAL"] = new DecimalType(10, 2);
                 var count = form.IsVariadic ? form.Parameters.Count + random.Next(3) : form.Parameters.Count;
                 var types = Enumerable.Range(0, count).Select(index => Signature.Bind(form.ParameterAt(index), bound)).ToList();
                 var values = types.Select(type => ValueOf(type, random)).ToArray();
@@ -73,10 +75,10 @@ public sealed class FunctionFuzzTests
     private static object? ValueOf(SqlType type, Random random) => type switch
     {
         _ when Known.TryGetValue(type, out var values) => Pick(random, values),
-        ArrayType array => random.Next(5) == 0 ? null : Enumerable.Range(0, random.Next(4)).Select(_ => ValueOf(array.Item, random)).ToList(),
-        MapType map => random.Next(5) == 0
-            ? null
-            : Enumerable.Range(0, random.Next(4)).ToDictionary(index => (object)$"key {index}", _ => ValueOf(map.Value, random)),
+        ArrayType or MapType when random.Next(5) == 0 => null,
+        ArrayType array => Enumerable.Range(0, random.Next(4)).Select(_ => ValueOf(array.Item, random)).ToList(),
+        MapType map => Enumerable.Range(0, random.Next(4))
+            .ToDictionary(index => (object)$"key {index}", _ => ValueOf(map.Value, random)),
         _ => throw new InvalidOperationException($"There are no values of {type}."),
     };
 

@@ -24,18 +24,33 @@ internal static class ResultComparison
             var difference = part.Name switch
             {
                 "error" => OfErrors(part.Value, actual),
-                "records" => part.Value.EnumerateArray().Select(TopicOf).Distinct()
-                    .Select(topic => OfLists(Records(part.Value, topic), Records(actual, topic))).FirstOrDefault(text => text is not null),
-                "sources" or "topics" => part.Value.EnumerateArray()
-                    .Select(element => actual.EnumerateArray().Any(other => OfParts(element, other) is null)
-                        ? null
-                        : $"There is no {element} in {actual}.")
-                    .FirstOrDefault(text => text is not null),
+                "records" => CompareRecordsByTopic(part.Value, actual),
+                "sources" or "topics" => FindMissingElement(part.Value, actual),
                 _ => OfLists([.. part.Value.EnumerateArray()], [.. actual.EnumerateArray()]),
             };
             if (difference is not null)
             {
                 return $"{part.Name}: {difference}";
+            }
+        }
+
+        return null;
+    }
+
+    private static string? CompareRecordsByTopic(JsonElement wanted, JsonElement actual)
+    {
+        var topics = wanted.EnumerateArray().Select(TopicOf).Distinct();
+        return topics.Select(topic => OfLists(Records(wanted, topic), Records(actual, topic)))
+            .FirstOrDefault(difference => difference is not null);
+    }
+
+    private static string? FindMissingElement(JsonElement wanted, JsonElement actual)
+    {
+        foreach (var element in wanted.EnumerateArray())
+        {
+            if (!actual.EnumerateArray().Any(other => OfParts(element, other) is null))
+            {
+                return $"There is no {element} in {actual}.";
             }
         }
 

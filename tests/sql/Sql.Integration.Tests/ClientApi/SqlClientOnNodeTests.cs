@@ -10,7 +10,7 @@ using Milena.Support.Nodes;
 
 namespace Milena.Sql.Integration.Tests.ClientApi;
 
-/// <summary>The whole way, to a node with the role <c>sql</c>.</summary>
+/// <summary>End-to-end tests against a node with the role <c>sql</c>.</summary>
 [Trait("Set", "Full")]
 public sealed class SqlClientOnNodeTests : IAsyncLifetime
 {

@@ -37,12 +37,12 @@ public sealed class NodeIsolationTests(NodeIsolationTests.SmallNode node) : ICla
         Skip.IfNot(OperatingSystem.IsLinux(), "Only Linux has /proc.");
         Assert.Equal(500, await node.ScalarAsync("SELECT flood_pool(500)"));
 
-        var usual = ReadThread($"/proc/{node.Process.ProcessId}").Niceness;
+        var defaultNiceness = ReadThread($"/proc/{node.Process.ProcessId}").Niceness;
         var threads = Directory.GetDirectories($"/proc/{node.Process.ProcessId}/task").Select(ReadThread)
             .ToLookup(thread => thread.Name, thread => thread.Niceness);
-        Assert.Contains(Math.Min(usual + 5, 19), threads[ServiceThread]);
-        Assert.Equal([usual], threads[".NET TP Worker"].Distinct());
-        Assert.Equal([usual], threads[".NET Timer"].Concat(threads[".NET Sockets"]).Concat(threads[".NET TP Gate"]).Distinct());
+        Assert.Contains(Math.Min(defaultNiceness + 5, 19), threads[ServiceThread]);
+        Assert.Equal([defaultNiceness], threads[".NET TP Worker"].Distinct());
+        Assert.Equal([defaultNiceness], threads[".NET Timer"].Concat(threads[".NET Sockets"]).Concat(threads[".NET TP Gate"]).Distinct());
     }
 
     [Theory]

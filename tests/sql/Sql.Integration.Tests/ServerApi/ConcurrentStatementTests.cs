@@ -6,7 +6,7 @@ using Milena.Sql.Testing;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>Statements are worked out on one node, and carried out on all of them after those that others have written first.</summary>
+/// <summary>One node plans a statement. All nodes apply it, after the statements that were written before it.</summary>
 public sealed class ConcurrentStatementTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     private const string Orders = "CREATE STREAM orders (id INT KEY, item STRING, place STRING) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=1);";

@@ -31,7 +31,7 @@ public sealed class CrossOriginTests(BrokerFixture broker) : IClassFixture<Broke
     public async Task They_run_no_statements(string? origin, HttpStatusCode status)
     {
         await using var sql = await SqlInTest.StartAsync(broker, nameof(They_run_no_statements));
-        // Browsers send a body of this type to any site, and ask for no leave before.
+        // Browsers send a body of this type to any site without a CORS preflight request.
         using var request = new HttpRequestMessage(HttpMethod.Post, "/ksql")
         {
             Content = new StringContent("""{"ksql":"SHOW STREAMS;"}""", Encoding.UTF8, "text/plain")

@@ -8,7 +8,7 @@ using Milena.Streams;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>What statements and failures of the cluster must not take away.</summary>
+/// <summary>Statements and cluster failures must not lose data.</summary>
 public sealed class DataProtectionTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]
@@ -50,7 +50,7 @@ public sealed class DataProtectionTests(BrokerFixture broker) : IClassFixture<Br
         await sql.RunAsync("DROP STREAM a; DROP STREAM b DELETE TOPIC;");
     }
 
-    /// <remarks>What a join keeps was written before the source had the column.</remarks>
+    /// <remarks>The join's state was written before the source had the column.</remarks>
     [Fact]
     public async Task A_join_is_not_replaced_behind_rows_with_other_columns_and_goes_on()
     {

@@ -159,7 +159,7 @@ public sealed class DroppedRecordTests(BrokerFixture broker) : IClassFixture<Bro
         {
             var last = (await sql.PostAsync("/query", new JsonObject { ["ksql"] = $"{select};" })).Json.AsArray()[^1]!;
 
-            Assert.True(cause is null == last["finalMessage"] is null, $"{select}: {last}");
+            Assert.True((cause is null) == (last["finalMessage"] is null), $"{select}: {last}");
             Assert.Contains(cause ?? "", (string?)last["finalMessage"] ?? "", StringComparison.Ordinal);
         }
     }

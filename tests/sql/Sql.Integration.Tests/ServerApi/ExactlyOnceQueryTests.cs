@@ -13,9 +13,12 @@ public sealed class ExactlyOnceQueryTests(BrokerFixture broker) : IClassFixture<
     {
         var service = ofServer ? "server-once_" : "query-once_";
         var options = SqlInTest.Defaults;
-        options = ofServer
-            ? options with { Settings = new Dictionary<string, string> { ["ksql.streams.processing.guarantee"] = guarantee } }
-            : options;
+        if (ofServer)
+        {
+            var settings = new Dictionary<string, string> { ["ksql.streams.processing.guarantee"] = guarantee };
+            options = options with { Settings = settings };
+        }
+
         var transactions = new HashSet<string>();
         for (var start = 1; start <= 2; start++)
         {
@@ -33,10 +36,11 @@ public sealed class ExactlyOnceQueryTests(BrokerFixture broker) : IClassFixture<
             await sql.RunAsync("INSERT INTO parts VALUES ('RED'); INSERT INTO parts VALUES ('RED');");
             await sql.WhenRowsAsync("SELECT * FROM counts;", $"""["RED",{2 * start}]""");
             var known = (await sql.Client.Admin.ListTransactionsAsync()).Select(transaction => transaction.TransactionalId);
-            // Each start of a node has its own.
-            Assert.True(
-                known.Count(
-                    id => id.StartsWith($"_confluent-ksql-{service}query_CTAS_COUNTS", StringComparison.Ordinal) && transactions.Add(id)) > 0);
+            // Each start of a node has its own transactional id.
+            var prefix = $"_confluent-ksql-{service}query_CTAS_COUNTS";
+            var countBefore = transactions.Count;
+            transactions.UnionWith(known.Where(id => id.StartsWith(prefix, StringComparison.Ordinal)));
+            Assert.True(transactions.Count > countBefore);
         }
     }
 }

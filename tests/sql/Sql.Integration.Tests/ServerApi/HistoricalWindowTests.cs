@@ -17,11 +17,11 @@ public sealed class HistoricalWindowTests(BrokerFixture broker) : IClassFixture<
     public async Task Two_servers_count_all_of_an_uneven_history_and_go_on_after_a_restart_with_their_local_state()
     {
         var folder = Directory.CreateTempSubdirectory("milena-sql-state-").FullName;
-        SqlOptions On(string node) => SqlInTest.Defaults with { StateDirectory = Path.Combine(folder, node) };
-        string[] Kept() => Directory.GetFiles(folder, "entries", SearchOption.AllDirectories);
+        SqlOptions CreateOptions(string node) => SqlInTest.Defaults with { StateDirectory = Path.Combine(folder, node) };
+        string[] ListStateFiles() => Directory.GetFiles(folder, "entries", SearchOption.AllDirectories);
 
-        await using (var one = await SqlInTest.StartAsync(broker, Service, On("one")))
-        await using (await SqlInTest.StartAsync(broker, Service, On("two")))
+        await using (var one = await SqlInTest.StartAsync(broker, Service, CreateOptions("one")))
+        await using (await SqlInTest.StartAsync(broker, Service, CreateOptions("two")))
         {
             await one.RunAsync(
                 $"CREATE STREAM parts (colour STRING) WITH (KAFKA_TOPIC='{Service}parts', VALUE_FORMAT='JSON', PARTITIONS=3, RETENTION_MS=-1);");
@@ -38,8 +38,8 @@ public sealed class HistoricalWindowTests(BrokerFixture broker) : IClassFixture<
             await one.WhenCommittedAsync();
         }
 
-        Assert.NotEmpty(Kept());
-        await using (var again = await SqlInTest.StartAsync(broker, Service, On("one")))
+        Assert.NotEmpty(ListStateFiles());
+        await using (var again = await SqlInTest.StartAsync(broker, Service, CreateOptions("one")))
         {
             await SendAsync(again.Client, 1, Begin.AddDays(1), 10);
             await again.WhenRowsAsync(Counts, """["RED",11]""", """["RED",20000]""");
@@ -48,12 +48,12 @@ public sealed class HistoricalWindowTests(BrokerFixture broker) : IClassFixture<
             await again.RunAsync("TERMINATE ALL;");
         }
 
-        await using (var other = await SqlInTest.StartAsync(broker, Service, On("two")))
+        await using (var other = await SqlInTest.StartAsync(broker, Service, CreateOptions("two")))
         {
             await other.RunAsync("SHOW QUERIES;");
         }
 
-        Assert.Empty(Kept());
+        Assert.Empty(ListStateFiles());
         Directory.Delete(folder, recursive: true);
     }
 

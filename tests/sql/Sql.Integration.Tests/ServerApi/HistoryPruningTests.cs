@@ -40,7 +40,7 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
         await using var single = new PullQueryReader(broker.Client) { MaxReaders = 1 };
         var pruned = new Counted(reader);
         var whole = new Replayed(single);
-        var hasRows = 0;
+        var queriesWithRows = 0;
         for (var round = 0; round < 80; round++)
         {
             var source = random.GetItems(["s", "s", "s", "timed", "t"], 1)[0];
@@ -57,17 +57,17 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
 
             // No condition is handed down into a subquery, and its star needs every column.
             var everything = $"(SELECT *, rowtime, rowpartition, rowoffset FROM {source}) x";
-            var wanted = await QueryAsync(engine, query.Replace("{0}", everything, StringComparison.Ordinal), whole);
+            var expected = await QueryAsync(engine, query.Replace("{0}", everything, StringComparison.Ordinal), whole);
             var actual = await QueryAsync(other, query.Replace("{0}", source, StringComparison.Ordinal), pruned);
-            Assert.True(wanted.SequenceEqual(actual), $"Seed {seed}, {source}: {query}\n{string.Join("; ", wanted)}\n{string.Join("; ", actual)}");
+            Assert.True(expected.SequenceEqual(actual), $"Seed {seed}, {source}: {query}\n{string.Join("; ", expected)}\n{string.Join("; ", actual)}");
 
             // The counting reader hides the record batches. This one reads them, and learns its own summaries.
             actual = await QueryAsync(engine, query.Replace("{0}", source, StringComparison.Ordinal), reader);
-            Assert.True(wanted.SequenceEqual(actual), $"Seed {seed}, batches of {source}: {query}");
-            hasRows += wanted.Count > 0 ? 1 : 0;
+            Assert.True(expected.SequenceEqual(actual), $"Seed {seed}, batches of {source}: {query}");
+            queriesWithRows += expected.Count > 0 ? 1 : 0;
         }
 
-        Assert.InRange(hasRows, 25, 80);
+        Assert.InRange(queriesWithRows, 25, 80);
         Assert.Equal(4, pruned.MaxParts);
     }
 
@@ -212,12 +212,14 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
         return query.Contains("ORDER BY", StringComparison.Ordinal) ? rows : [.. rows.Order(StringComparer.Ordinal)];
     }
 
-    private static Task SendAsync(Producer producer, string topic, string? key, string? value, int partition, long timeMs) => producer.SendAsync(
-        topic,
-        key is null ? null : Encoding.UTF8.GetBytes(key),
-        value is null ? null : Encoding.UTF8.GetBytes(value),
-        partition: partition,
-        timestamp: DateTimeOffset.FromUnixTimeMilliseconds(timeMs)).AsTask();
+    private static Task SendAsync(
+        Producer producer, string topic, string? key, string? value, int partition, long timeMs)
+    {
+        var keyBytes = key is null ? null : Encoding.UTF8.GetBytes(key);
+        var valueBytes = value is null ? null : Encoding.UTF8.GetBytes(value);
+        var timestamp = DateTimeOffset.FromUnixTimeMilliseconds(timeMs);
+        return producer.SendAsync(topic, keyBytes, valueBytes, partition: partition, timestamp: timestamp).AsTask();
+    }
 
     /// <summary>Writes records with times out of order, unreadable ones, tombstones and aborted transactions, and deletes the first ones.</summary>
     /// <returns>The timestamps.</returns>
@@ -234,7 +236,8 @@ public sealed class HistoryPruningTests(BrokerFixture broker) : IClassFixture<Br
             await using var transaction = await producer.BeginTransactionAsync();
             for (var i = 0; i < Records / 6; i++)
             {
-                times.Add(BeginMs + (times.Count * 1000) + (random.Next(10) == 0 ? random.Next(-300_000, 300_000) : random.Next(3000)));
+                var jitterMs = random.Next(10) == 0 ? random.Next(-300_000, 300_000) : random.Next(3000);
+                times.Add(BeginMs + (times.Count * 1000) + jitterMs);
                 var made = random.Next(20) == 0 ? BeginMs + random.Next(Records * 1000) : times[^1];
                 var seen = batch == 1 ? "null" : $"{BeginMs + (Records * 1000) - (times.Count * 1000)}";
                 var value = random.Next(25) switch

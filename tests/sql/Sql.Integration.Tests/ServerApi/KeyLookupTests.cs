@@ -118,14 +118,16 @@ public sealed class KeyLookupTests(BrokerFixture broker) : IClassFixture<BrokerF
 
                 // No condition is handed down into a subquery.
                 var order = source == "t" ? " ORDER BY v" : "";
-                var wanted = await QueryAsync(engine, $"SELECT p, v FROM (SELECT * FROM {source}) x WHERE {where}{order}", isPostgres, whole);
+                var expected = await QueryAsync(engine, $"SELECT p, v FROM (SELECT * FROM {source}) x WHERE {where}{order}", isPostgres, whole);
                 var query = $"SELECT p, v FROM {source} WHERE {where}{order}";
                 var actual = await QueryAsync(engine, query, isPostgres, observed);
-                Assert.True(wanted == actual, $"{(isPostgres ? "PostgreSQL" : "ksqlDB")}: {query}\n{wanted}\n{actual}");
-                withRows += wanted is "" or "error" ? 0 : 1;
+                Assert.True(expected == actual, $"{(isPostgres ? "PostgreSQL" : "ksqlDB")}: {query}\n{expected}\n{actual}");
+                withRows += expected is "" or "error" ? 0 : 1;
             }
 
-            Assert.InRange(observed.Lookups, usesIndex ? rounds / 8 : 0, usesIndex ? rounds : 0);
+            var minLookups = usesIndex ? rounds / 8 : 0;
+            var maxLookups = usesIndex ? rounds : 0;
+            Assert.InRange(observed.Lookups, minLookups, maxLookups);
             Assert.InRange(withRows, rounds / 8, rounds);
         }
     }

@@ -21,7 +21,7 @@ public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<Br
                 await WhenCountAsync(sql, "RUNNING", 2, one, other);
             }
 
-            // Both have a part as soon as the group has shared the topic out.
+            // Each node has a partition once the group has rebalanced.
             var nodes = await WhenBothHavePartitionsAsync(one);
             var partitions = nodes.SelectMany(node => node.Value!["activeStandbyPerQuery"]!.AsObject())
                 .Select(query => query.Value!["activePartitions"]![0]!.ToJsonString()).Order(StringComparer.Ordinal);
@@ -68,7 +68,8 @@ public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<Br
             async () =>
             {
                 var responses = await one.RunAsync("DESCRIBE parts EXTENDED; DESCRIBE red EXTENDED;");
-                (parts, red) = (responses[0]!["sourceDescription"]!, responses[1]!["sourceDescription"]!);
+                parts = responses[0]!["sourceDescription"]!;
+                red = responses[1]!["sourceDescription"]!;
                 return Counts(parts, "consumer-total-messages") is [1, 3] && Counts(red, "total-messages") is [1, 1];
             },
             expected: "both nodes tell their counts");
@@ -94,7 +95,7 @@ public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<Br
             """);
         await WhenCountAsync(one, "RUNNING", 2, other);
         await one.Client.SendAsync("telling_numbers", "key", "no JSON");
-        // The other one goes on with it, and fails too.
+        // The other node takes over the partition, and fails too.
         await WhenCountAsync(one, "ERROR", 2, other);
         var query = (string?)(await one.RunAsync("SHOW QUERIES;"))[0]!["queries"]![0]!["id"];
         var errors = (await one.RunAsync($"EXPLAIN {query};"))[0]!["queryDescription"]!["queryErrors"]!.AsArray()
@@ -127,7 +128,7 @@ public sealed class MultiNodeQueryTests(BrokerFixture broker) : IClassFixture<Br
             (bool)(await sql.PostAsync("/heartbeat", new JsonObject { ["hostInfo"] = other.Address.Authority, ["timestamp"] = 1 })).Json["isOk"]!);
         Assert.Equal(400, (await sql.PostAsync("/heartbeat", new JsonObject())).Status);
         Assert.Equal(400, (await sql.PostAsync("/lag", new JsonObject { ["ksqlHost"] = "a:1" })).Status);
-        // Until neither a report of its own nor a rebalance has come between.
+        // Retries, because the other node's own report or a rebalance may come between the two requests.
         var nodes = await Wait.UntilAsync(
             async () =>
             {

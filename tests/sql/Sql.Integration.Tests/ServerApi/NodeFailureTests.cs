@@ -16,7 +16,7 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
 {
     private static readonly SqlOptions Eager = SqlInTest.Defaults with { MinRetryBackoff = TimeSpan.FromMilliseconds(50) };
 
-    /// <remarks>What is loaded stays so until the end of the tests, and Windows deletes no such file.</remarks>
+    /// <remarks>The assembly stays loaded until the tests end, and Windows cannot delete a loaded file.</remarks>
     private static readonly Lazy<SqlOptions> WithFunctions = new(() =>
     {
         var folder = Path.Combine(AppContext.BaseDirectory, "functions-of-one-node");
@@ -153,9 +153,10 @@ public sealed class NodeFailureTests(BrokerFixture broker) : IClassFixture<Broke
         var transport = new WatchedTransport
         {
             Responded = (key, _) =>
-                key is ApiKey.OffsetFetch or ApiKey.JoinGroup && arrived.TrySetResult() && key == ApiKey.OffsetFetch
-                    ? released.Task
-                    : Task.CompletedTask,
+            {
+                var isFirstGroupResponse = key is ApiKey.OffsetFetch or ApiKey.JoinGroup && arrived.TrySetResult();
+                return isFirstGroupResponse && key == ApiKey.OffsetFetch ? released.Task : Task.CompletedTask;
+            },
         };
         await using var slow = await SqlInTest.StartAsync(broker, "slow_", transport: transport);
         await slow.RunAsync("""

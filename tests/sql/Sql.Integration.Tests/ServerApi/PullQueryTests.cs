@@ -2,7 +2,7 @@ using System.Text.Json.Nodes;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>What analysts ask a running server.</summary>
+/// <summary>Pull queries against a running server.</summary>
 public sealed class PullQueryTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]

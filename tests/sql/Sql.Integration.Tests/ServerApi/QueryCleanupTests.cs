@@ -36,18 +36,18 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
     public async Task What_a_killed_node_has_not_deleted_goes_at_the_next_start()
     {
         const string Service = "killed_";
-        List<string> own;
+        List<string> internalTopics;
         await using (var sql = await StartAsync(Service))
         {
             await sql.RunAsync(
                 Counting(Service) + $"CREATE STREAM doomed (n INT) WITH (KAFKA_TOPIC='{Service}doomed', VALUE_FORMAT='AVRO', PARTITIONS=1);");
             await sql.RunAsync("INSERT INTO parts VALUES ('RED');");
             await sql.WhenRowsAsync("SELECT * FROM counts;", """["RED",1]""");
-            own = await TopicsAsync(sql, Service);
+            internalTopics = await TopicsAsync(sql, Service);
             await sql.RunAsync("TERMINATE ALL;");
             await WhenGoneAsync(sql, () => TopicsAsync(sql, Service));
 
-            // A node writes its statement first, and then deletes: so a topic stays of one that was killed in between.
+            // A node writes its statement before it deletes the topic, so the topic stays if the node dies in between.
             var topic = await sql.Client.Admin.DescribeTopicAsync($"{Service}doomed");
             var plan = SavedPlan.Write(new RemoveSource("DOOMED", IsTable: false, DeletesTopic: true, (topic.Name, topic.Id)));
             var command = Command.Of("DROP STREAM doomed DELETE TOPIC;", new Dictionary<string, string>(), new Dictionary<string, string>());
@@ -69,7 +69,7 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
         }
 
         await using var client = broker.CreateClient();
-        foreach (var topic in own)
+        foreach (var topic in internalTopics)
         {
             await client.Admin.CreateTopicAsync(topic, 1);
         }
@@ -80,7 +80,7 @@ public sealed class QueryCleanupTests(BrokerFixture broker) : IClassFixture<Brok
             async () =>
             [
                 .. (await next.Client.Admin.ListTopicsAsync()).Select(topic => topic.Name)
-                    .Where(name => name == $"{Service}doomed" || own.Contains(name))
+                    .Where(name => name == $"{Service}doomed" || internalTopics.Contains(name))
             ]);
         await Assert.ThrowsAsync<RegistryException>(async () => await next.Schemas.GetVersionAsync($"{Service}doomed-value"));
         await next.WhenRowsAsync("SELECT * FROM counts ORDER BY colour;", """["RED",1]""");

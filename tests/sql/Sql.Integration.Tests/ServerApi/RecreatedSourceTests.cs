@@ -2,7 +2,7 @@ using Milena.Client;
 
 namespace Milena.Sql.Integration.Tests.ServerApi;
 
-/// <summary>What had a name before leaves nothing to what has it now.</summary>
+/// <summary>A source, topic or query inherits nothing from an earlier one with the same name.</summary>
 public sealed class RecreatedSourceTests(BrokerFixture broker) : IClassFixture<BrokerFixture>
 {
     [Fact]

@@ -38,7 +38,7 @@ internal sealed partial class SqlInTest : IAsyncDisposable
         Settings = new Dictionary<string, string> { ["ksql.streams.heartbeat.interval.ms"] = "300" },
     };
 
-    /// <summary>The way around the server: the test looks there what SQL has done, and prepares what it is to find.</summary>
+    /// <summary>Bypasses the SQL server, so that a test can prepare its input and check its output.</summary>
     public MilenaClient Client { get; }
 
     public HttpClient Http { get; }
@@ -126,9 +126,9 @@ internal sealed partial class SqlInTest : IAsyncDisposable
         {
             var group = node.Options.GroupOf(plan);
             await WhenCommittedAsync(group, plan.Sources.Select(source => source.Topic));
-            var own = (await Client.Admin.ListTopicsAsync()).Select(topic => topic.Name)
+            var repartitionTopics = (await Client.Admin.ListTopicsAsync()).Select(topic => topic.Name)
                 .Where(name => name.StartsWith($"{group}-", StringComparison.Ordinal) && name.EndsWith("-repartition", StringComparison.Ordinal));
-            await WhenCommittedAsync(group, own);
+            await WhenCommittedAsync(group, repartitionTopics);
         }
     }
 

@@ -13,7 +13,7 @@ public sealed partial class UserFunctionExampleTests(BrokerFixture broker) : ICl
     {
         var page = (await File.ReadAllTextAsync(Checkout.InProject("Sql.Api", "Package.md"))).ReplaceLineEndings("\n");
         var blocks = Block().Matches(page).ToLookup(match => match.Groups[1].Value, match => match.Groups[2].Value);
-        // What is loaded stays so until the end of the tests, and Windows deletes no such file.
+        // The assembly stays loaded until the tests end, and Windows cannot delete a loaded file.
         var folder = Path.Combine(AppContext.BaseDirectory, "functions-of-the-page");
         FunctionBuild.Compile(folder, "Shop.Functions", blocks["csharp"].Single());
         await using var sql = await SqlInTest.StartAsync(

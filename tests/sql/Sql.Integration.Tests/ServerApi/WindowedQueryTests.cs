@@ -13,19 +13,19 @@ public sealed class WindowedQueryTests(BrokerFixture broker) : IClassFixture<Bro
     public async Task Groups_with_windows_are_those_of_a_plain_loop(int seed, string kind)
     {
         await using var sql = await SqlInTest.StartAsync(broker, $"windows_{kind}");
-        var plain = new PlainWindows(seed, kind, isFinal: false);
+        var model = new PlainWindows(seed, kind, isFinal: false);
         await sql.RunAsync($"""
             CREATE STREAM readings (sensor STRING, val INT) WITH (KAFKA_TOPIC='readings_{kind}', VALUE_FORMAT='JSON', PARTITIONS=1);
-            CREATE TABLE groups WITH (KAFKA_TOPIC='groups_{kind}', RETENTION_MS=-1) AS SELECT sensor, {PlainWindows.Aggregates} FROM readings {plain.Clause} GROUP BY sensor;
+            CREATE TABLE groups WITH (KAFKA_TOPIC='groups_{kind}', RETENTION_MS=-1) AS SELECT sensor, {PlainWindows.Aggregates} FROM readings {model.Clause} GROUP BY sensor;
             """);
-        foreach (var reading in plain.Input)
+        foreach (var reading in model.Input)
         {
             var value = new JsonObject { ["sensor"] = reading.Sensor, ["val"] = reading.Value };
             await sql.Client.SendAsync(
                 $"readings_{kind}", (string?)null, value.ToJsonString(), timestamp: DateTimeOffset.FromUnixTimeMilliseconds(reading.Time));
         }
 
-        var rows = plain.Output.GroupBy(reported => (reported.Sensor, reported.Start, reported.End)).Select(reported => reported.Last())
+        var rows = model.Output.GroupBy(reported => (reported.Sensor, reported.Start, reported.End)).Select(reported => reported.Last())
             .Where(reported => reported.Results is not null)
             .OrderBy(reported => reported.Sensor, StringComparer.Ordinal).ThenBy(reported => reported.Start)
             .Select(reported => $"""["{reported.Sensor}",{reported.Start},{reported.End},{reported.Results!.Replace(' ', ',')}]""");

@@ -41,22 +41,22 @@ internal sealed class MemoryLogs : ITopicReader, ILogReader, IDisposable
     {
         _records[topic] = [.. Enumerable.Range(0, partitions).Select(_ => new List<StoredRecord>())];
         _batches[topic] = [.. Enumerable.Range(0, partitions).Select(_ => new List<StoredBatch>())];
-        foreach (var same in records.GroupBy(record => record.Partition))
+        foreach (var partitionRecords in records.GroupBy(record => record.Partition))
         {
             var offset = 0L;
-            for (var left = new Queue<StoredRecord>(same); left.Count > 0;)
+            for (var left = new Queue<StoredRecord>(partitionRecords); left.Count > 0;)
             {
                 offset += random?.Next(8) == 0 ? random.Next(3 * ChunkLength) : 0;
                 using var builder = new RecordBatchBuilder { BaseOffset = offset };
                 for (var count = random?.Next(1, 60) ?? 100; count > 0 && left.TryDequeue(out var record); count--)
                 {
                     builder.Add(record.TimestampMs, record.Key, record.Value);
-                    _records[topic][same.Key].Add(record with { Offset = offset++ });
+                    _records[topic][partitionRecords.Key].Add(record with { Offset = offset++ });
                 }
 
                 var bytes = builder.Build();
                 Assert.Equal(ErrorCode.None, RecordBatchHeader.TryRead(bytes, out var header));
-                _batches[topic][same.Key].Add(new StoredBatch(header, bytes.AsMemory(RecordBatchHeader.Size), header.NextOffset));
+                _batches[topic][partitionRecords.Key].Add(new StoredBatch(header, bytes.AsMemory(RecordBatchHeader.Size), header.NextOffset));
             }
         }
     }
@@ -99,8 +99,11 @@ internal sealed class MemoryLogs : ITopicReader, ILogReader, IDisposable
         private int _partition;
         private int _next;
 
-        public void Seek(int partition, long offset) =>
-            (_partition, _next) = (partition, partitions[partition].FindIndex(batch => batch.NextOffset > offset));
+        public void Seek(int partition, long offset)
+        {
+            _next = partitions[partition].FindIndex(batch => batch.NextOffset > offset);
+            _partition = partition;
+        }
 
         public ValueTask<StoredBatch> NextAsync(CancellationToken cancellation)
         {

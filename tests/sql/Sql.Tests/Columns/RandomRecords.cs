@@ -50,17 +50,39 @@ internal sealed class RandomRecords(Random random, double oddity)
 
             var fields = names.Select(name => $"\"{name}\"{colon}{ValueOf(name.ToLowerInvariant())}").ToList();
             var value = IsOdd ? Distort(fields) : Encoding.UTF8.GetBytes($"{{{string.Join(comma, fields)}}}");
-            byte[]? key = random.Next(10) == 0 ? null
-                : IsOdd ? [0xFF, 1]
-                : hasIntKeys ? [0, 0, 0, (byte)random.Next(5)]
-                : Encoding.UTF8.GetBytes(Pick(Texts));
+            var key = GenerateKey(hasIntKeys);
             yield return new StoredRecord(key, value, 1_700_000_000_000 + random.Next(5000)) { Partition = random.Next(partitions) };
         }
     }
 
     private T Pick<T>(params T[] items) => items[random.Next(items.Length)];
 
-    private string ValueOf(string name) => random.NextDouble() < oddity / 4 ? Pick(OddValues) : random.Next(12) == 0 ? "null" : name switch
+    private byte[]? GenerateKey(bool hasIntKeys)
+    {
+        if (random.Next(10) == 0)
+        {
+            return null;
+        }
+
+        if (IsOdd)
+        {
+            return [0xFF, 1];
+        }
+
+        return hasIntKeys ? [0, 0, 0, (byte)random.Next(5)] : Encoding.UTF8.GetBytes(Pick(Texts));
+    }
+
+    private string ValueOf(string name)
+    {
+        if (random.NextDouble() < oddity / 4)
+        {
+            return Pick(OddValues);
+        }
+
+        return random.Next(12) == 0 ? "null" : GenerateValidValue(name);
+    }
+
+    private string GenerateValidValue(string name) => name switch
     {
         "i" or "dt" => Text(random.Next(-3, 12)),
         "b" => Text(random.NextInt64(-1000, 1L << random.Next(1, 44))),

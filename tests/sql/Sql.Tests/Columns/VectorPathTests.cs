@@ -192,20 +192,20 @@ public sealed class VectorPathTests
     private static async Task<bool> CompareAsync(Engine engine, string query, bool isPostgres, MemoryLogs logs)
     {
         logs.UsesVectors = false;
-        var wanted = await AskAsync(engine, query, isPostgres, logs);
+        var expected = await AskAsync(engine, query, isPostgres, logs);
         logs.UsesVectors = true;
         foreach (var run in new[] { "first", "repeated" })
         {
             var actual = await AskAsync(engine, query, isPostgres, logs);
-            var same = wanted.Zip(actual).TakeWhile(pair => pair.First == pair.Second).Count();
+            var same = expected.Zip(actual).TakeWhile(pair => pair.First == pair.Second).Count();
             Assert.True(
-                wanted.SequenceEqual(actual),
+                expected.SequenceEqual(actual),
                 $"{query}\n{run} run, {logs.Readers} readers, line {same}\n"
-                    + $"rows:    {wanted.ElementAtOrDefault(same)}\nvectors: {actual.ElementAtOrDefault(same)}");
+                    + $"rows:    {expected.ElementAtOrDefault(same)}\nvectors: {actual.ElementAtOrDefault(same)}");
             Assert.Equal(logs.Cache.Bytes, logs.Memory.ReservedBytes);
         }
 
-        return !wanted[^1].StartsWith("error", StringComparison.Ordinal);
+        return !expected[^1].StartsWith("error", StringComparison.Ordinal);
     }
 
     /// <returns>The rows, the dropped records, and the error. Of several readers, only what does not depend on their race.</returns>

@@ -32,8 +32,11 @@ public sealed class PostgresExpressionTests
             else if (line is not ("" or ['-', '-', ' ', ..]))
             {
                 var parts = line.Split("  ⇒ ");
-                var own = Respond(parts[0], session);
-                differences.AddRange(own == parts[1] ? [] : [$"{line}, and not {own}"]);
+                var actual = Respond(parts[0], session);
+                if (actual != parts[1])
+                {
+                    differences.Add($"{line}, and not {actual}");
+                }
             }
         }
 

@@ -11,7 +11,7 @@ public sealed class UserFunctionTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("milena-functions-").FullName;
 
-    /// <summary>They stay loaded. Windows deletes no such file.</summary>
+    /// <summary>The assemblies stay loaded, and Windows cannot delete a loaded file.</summary>
     public void Dispose()
     {
         if (!OperatingSystem.IsWindows())
@@ -169,7 +169,7 @@ public sealed class UserFunctionTests : IDisposable
 
     private JsonElement Respond(string query, params string[] rows)
     {
-        var one = new JsonObject
+        var testCase = new JsonObject
         {
             ["properties"] = new JsonObject { ["ksql.extension.dir"] = _folder },
             ["statements"] = new JsonArray(
@@ -177,7 +177,7 @@ public sealed class UserFunctionTests : IDisposable
                 $"CREATE {(query.Contains("GROUP BY", StringComparison.Ordinal) ? "TABLE" : "STREAM")} r AS {query}"),
             ["inputs"] = new JsonArray([.. rows.Select(row => new JsonObject { ["topic"] = "s", ["value"] = JsonNode.Parse(row) })]),
         };
-        using var result = JsonDocument.Parse(SqlTests.Run(one.ToJsonString()));
+        using var result = JsonDocument.Parse(SqlTests.Run(testCase.ToJsonString()));
         return result.RootElement.Clone();
     }
 }

@@ -103,7 +103,12 @@ public sealed class FunctionMemoryTests
 
         AssertWithinBudget();
 
-        static SqlType Bind(SqlType type, SqlType any) => type is AnyType { Name: "anyarray" } ? new ArrayType(any) : type is AnyType ? any : type;
+        static SqlType Bind(SqlType type, SqlType any) => type switch
+        {
+            AnyType { Name: "anyarray" } => new ArrayType(any),
+            AnyType => any,
+            _ => type,
+        };
     }
 
     [Fact]
@@ -160,7 +165,18 @@ public sealed class FunctionMemoryTests
 
     private static string Shown(object? value) => $"{value}" is { Length: > 12 } text ? $"{text[..12]}…" : $"{value}";
 
-    private object?[] ValuesOf(SqlType type) => _values.GetValueOrDefault(type) ?? (_values[type] = type switch
+    private object?[] ValuesOf(SqlType type)
+    {
+        if (!_values.TryGetValue(type, out var values))
+        {
+            values = CreateValues(type);
+            _values[type] = values;
+        }
+
+        return values;
+    }
+
+    private object?[] CreateValues(SqlType type) => type switch
     {
         _ when PgTypes.IsJson(type) => [.. Documents],
         _ when PgTypes.IsText(type) => [.. Texts],
@@ -177,7 +193,7 @@ public sealed class FunctionMemoryTests
         MapType map => [Enumerable.Range(0, Length / 8).ToDictionary(key => (object)$"{key}", key => ItemOf(map.Value, key))],
         ArrayType array => [.. new[] { Length / 8, 18 }.Select(count => Enumerable.Range(0, count).Select(at => ItemOf(array.Item, at)).ToList())],
         _ => [1L],
-    });
+    };
 
     private object? ItemOf(SqlType type, int index) => type switch
     {

@@ -114,10 +114,11 @@ public sealed class UnsupportedSyntaxTests
     /// <returns>The rows, or the error.</returns>
     private static JsonNode Run(string sql)
     {
-        var asks = sql.StartsWith("SELECT", StringComparison.Ordinal);
+        var isQuery = sql.StartsWith("SELECT", StringComparison.Ordinal);
         string[] typed = [$"{sql};"];
-        var result = JsonNode.Parse(
-            SqlTests.Run(JsonSerializer.Serialize(new { statements = asks ? Setup : [.. Setup, .. typed], requests = asks ? typed : [] })))!;
-        return asks ? result["responses"]![0]! : new JsonObject { ["error"] = (string?)result["error"]?["message"] };
+        string[] statements = isQuery ? Setup : [.. Setup, .. typed];
+        string[] requests = isQuery ? typed : [];
+        var result = JsonNode.Parse(SqlTests.Run(JsonSerializer.Serialize(new { statements, requests })))!;
+        return isQuery ? result["responses"]![0]! : new JsonObject { ["error"] = (string?)result["error"]?["message"] };
     }
 }

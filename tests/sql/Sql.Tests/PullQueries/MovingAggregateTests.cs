@@ -56,7 +56,8 @@ public sealed class MovingAggregateTests
             var function = PgAggregates.Of(new Call(name, [new ColumnReference(null, "x")]), compiler, context);
             Assert.Equal(isLinear, function.Begin().IsAssociative);
             var aggregate = new MovingAggregate(function, rows, _run.Hold(), _run.Hold(), _run);
-            for (var (start, end) = (0, 0); start < rows.Count; start = Math.Max(0, start + random.Next(-1, 4)))
+            var end = 0;
+            for (var start = 0; start < rows.Count; start = Math.Max(0, start + random.Next(-1, 4)))
             {
                 end = Math.Clamp(end + random.Next(-1, 4), start, rows.Count);
                 var plain = function.Begin();

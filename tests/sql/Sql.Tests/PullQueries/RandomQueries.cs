@@ -67,22 +67,30 @@ internal sealed class RandomQueries(int seed)
             default:
                 var from = From(out var tables);
                 columns = _random.Next(1, 4);
-                body = $"SELECT {(Flip() ? "" : "DISTINCT ")}{string.Join(", ", Enumerable.Range(0, columns).Select(index => $"{Value(tables)} AS C{index}"))} FROM {from}{Where(tables)}";
+                var distinct = Flip() ? "" : "DISTINCT ";
+                var items = string.Join(", ", Enumerable.Range(0, columns).Select(index => $"{Value(tables)} AS C{index}"));
+                body = $"SELECT {distinct}{items} FROM {from}{Where(tables)}";
                 break;
         }
 
         // Only rows that are the same are equal in all columns, so that their order does not matter.
         var isOrdered = Flip();
-        var order = isOrdered
-            ? " ORDER BY "
-                + string.Join(
-                    ", ",
-                    Enumerable.Range(1, columns).Select(
-                        column =>
-                            $"{(Flip() ? $"{column}" : $"C{column - 1}")}{Pick("", " ASC", " DESC")}{Pick("", "", " NULLS FIRST", " NULLS LAST")}"))
-            : "";
-        var limit = isOrdered && Flip() ? $" LIMIT {_random.Next(6)}{(Flip() ? $" OFFSET {_random.Next(4)}" : "")}" : "";
+        var order = isOrdered ? " ORDER BY " + string.Join(", ", Enumerable.Range(1, columns).Select(SortKey)) : "";
+        var limit = isOrdered && Flip() ? Limit() : "";
         return ($"{with}{body}{order}{limit};", isOrdered);
+    }
+
+    private string SortKey(int column)
+    {
+        var positionOrAlias = Flip() ? $"{column}" : $"C{column - 1}";
+        return $"{positionOrAlias}{Pick("", " ASC", " DESC")}{Pick("", "", " NULLS FIRST", " NULLS LAST")}";
+    }
+
+    private string Limit()
+    {
+        var count = _random.Next(6);
+        var offset = Flip() ? $" OFFSET {_random.Next(4)}" : "";
+        return $" LIMIT {count}{offset}";
     }
 
     private bool Flip() => _random.Next(2) == 0;
@@ -105,7 +113,14 @@ internal sealed class RandomQueries(int seed)
         names = ["A", "B"];
         var kind = Pick("JOIN", "INNER JOIN", "LEFT JOIN", "RIGHT JOIN", "FULL OUTER JOIN", "CROSS JOIN");
         var more = Flip() ? "" : $" {Pick("AND", "OR")} {Condition(names)}";
-        return $"T AS A {kind} {Pick("T", "U")} AS B{(kind == "CROSS JOIN" ? "" : $" ON {Pick("A.K = B.K", "B.ID = A.K", "A.N + 1 = B.ID", "A.S = B.S AND A.K = B.K", "A.D < B.D")}{more}")}";
+        var join = $"T AS A {kind} {Pick("T", "U")} AS B";
+        if (kind == "CROSS JOIN")
+        {
+            return join;
+        }
+
+        var condition = Pick("A.K = B.K", "B.ID = A.K", "A.N + 1 = B.ID", "A.S = B.S AND A.K = B.K", "A.D < B.D");
+        return $"{join} ON {condition}{more}";
     }
 
     private (string Body, int Columns) Groups()
@@ -167,9 +182,8 @@ internal sealed class RandomQueries(int seed)
         0 => $"{Pick(tables)}.ID",
         1 => $"{Pick(tables)}.K",
         2 or 3 => $"{Pick(tables)}.N",
-        4 => Flip()
-            ? $"({Integer(tables, depth + 1)} {Pick("+", "-", "*")} {Integer(tables, depth + 1)})"
-            : $"({Integer(tables, depth + 1)} {Pick("/", "%")} {_random.Next(1, 5)})",
+        4 when Flip() => $"({Integer(tables, depth + 1)} {Pick("+", "-", "*")} {Integer(tables, depth + 1)})",
+        4 => $"({Integer(tables, depth + 1)} {Pick("/", "%")} {_random.Next(1, 5)})",
         5 => $"COALESCE({Integer(tables, depth + 1)}, {_random.Next(5)})",
         _ => $"(CASE WHEN {Condition(tables, depth: 3)} THEN {Integer(tables, depth + 1)} ELSE {_random.Next(5)} END)",
     };

@@ -172,10 +172,16 @@ public sealed partial class RelationalQueryTests
     [GeneratedRegex(@"\d{13}")]
     private static partial Regex Time();
 
-    private static IEnumerable<string> Differences(string query, string[] wanted, string[] rows) =>
-        wanted.SequenceEqual(Ordered().IsMatch(query) ? rows : rows.Order(StringComparer.Ordinal))
-            ? []
-            : [$"{query}\n  wanted: {string.Join("; ", wanted)}\n  actual: {string.Join("; ", rows)}"];
+    private static IEnumerable<string> Differences(string query, string[] wanted, string[] rows)
+    {
+        IEnumerable<string> actual = Ordered().IsMatch(query) ? rows : rows.Order(StringComparer.Ordinal);
+        if (wanted.SequenceEqual(actual))
+        {
+            return [];
+        }
+
+        return [$"{query}\n  wanted: {string.Join("; ", wanted)}\n  actual: {string.Join("; ", rows)}"];
+    }
 
     private static Engine CreateEngine()
     {

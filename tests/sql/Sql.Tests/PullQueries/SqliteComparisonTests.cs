@@ -42,7 +42,9 @@ public sealed class SqliteComparisonTests
 
     private static List<JsonElement> ResponsesOf(Dictionary<string, List<object?[]>> tables, List<string> queries)
     {
-        var statements = tables.Keys.Select(name => $"CREATE STREAM {name} ({string.Join(", ", RandomQueries.Columns.Select(column => $"{column.Name} {column.Type}"))}) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS=1);");
+        var columns = string.Join(", ", RandomQueries.Columns.Select(column => $"{column.Name} {column.Type}"));
+        var statements = tables.Keys.Select(name =>
+            $"CREATE STREAM {name} ({columns}) WITH (KAFKA_TOPIC='{name}', VALUE_FORMAT='JSON', PARTITIONS=1);");
         var inputs = tables.SelectMany(table => table.Value.Select(row => new JsonObject
         {
             ["topic"] = table.Key,
@@ -68,7 +70,9 @@ public sealed class SqliteComparisonTests
         connection.Open();
         foreach (var (name, rows) in tables)
         {
-            Command(connection, $"CREATE TABLE {name} ({string.Join(", ", RandomQueries.Columns.Select(column => $"{column.Name} {column.Type.Replace("STRING", "TEXT", StringComparison.Ordinal)}"))})").ExecuteNonQuery();
+            var columns = RandomQueries.Columns
+                .Select(column => $"{column.Name} {column.Type.Replace("STRING", "TEXT", StringComparison.Ordinal)}");
+            Command(connection, $"CREATE TABLE {name} ({string.Join(", ", columns)})").ExecuteNonQuery();
             foreach (var row in rows)
             {
                 var insert = Command(connection, $"INSERT INTO {name} VALUES ({string.Join(", ", row.Select((_, index) => $"$v{index}"))})");

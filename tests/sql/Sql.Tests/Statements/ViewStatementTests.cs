@@ -41,7 +41,13 @@ public sealed class ViewStatementTests : IDisposable
     {
         Run($"-- A comment.\nCREATE {statement};");
         var query = _engine.Queries[^1];
-        Assert.Equal((planner, schema), (query.View is null ? "classic" : query.View.Query.IsPostgres ? "postgres" : "ksql", query.Sink.Schema));
+        var actualPlanner = query.View switch
+        {
+            null => "classic",
+            { Query.IsPostgres: true } => "postgres",
+            _ => "ksql",
+        };
+        Assert.Equal((planner, schema), (actualPlanner, query.Sink.Schema));
         Assert.Equal($"CREATE {statement}", query.Text);
     }
 

@@ -24,9 +24,13 @@ internal sealed class RandomViews(Random random)
         {
             timeMs += random.Next(3) * 500;
             var source = Pick("s", "s", "r", "u", "u");
-            var row = new InputRow(
-                source, random.Next(14), random.Next(8) == 0 ? null : random.Next(5), Pick(Texts), random.Next(8) == 0 ? null : random.Next(-5, 30),
-                timeMs - (random.Next(4) == 0 ? random.Next(MaxLateMs / 500) * 500 : 0), IsDeletion: source == "u" && random.Next(4) == 0);
+            var id = random.Next(14);
+            int? key = random.Next(8) == 0 ? null : random.Next(5);
+            var text = Pick(Texts);
+            long? value = random.Next(8) == 0 ? null : random.Next(-5, 30);
+            var lateMs = random.Next(4) == 0 ? random.Next(MaxLateMs / 500) * 500 : 0;
+            var isDeletion = source == "u" && random.Next(4) == 0;
+            var row = new InputRow(source, id, key, text, value, timeMs - lateMs, isDeletion);
             rows.AddRange(Enumerable.Repeat(row, random.Next(10) == 0 ? 3 : 1));
         }
 
@@ -37,7 +41,12 @@ internal sealed class RandomViews(Random random)
     {
         _joins = 0;
         var rows = Rows(random.Next(1, 4), isPostgres: true);
-        return random.Next(3) > 0 ? rows : Pick(
+        if (random.Next(3) > 0)
+        {
+            return rows;
+        }
+
+        return Pick(
             $"SELECT k, avg(v), sum(v * 1.25), avg(v / 4.0), sum(v::float8 / 4), avg(v::float8), bool_and(v > 0) FROM ({rows}) x GROUP BY k",
             $"SELECT g, string_agg(v::text, ',' ORDER BY v), array_agg(DISTINCT k), var_pop(v), max(t) - min(t) FROM ({rows}) x GROUP BY g",
             $"SELECT count(*), count(DISTINCT g) FILTER (WHERE v > 3), sum(DISTINCT k), "

@@ -41,8 +41,17 @@ internal sealed class SimulatedTasks
 
     public long Dropped => _tasks.Sum(task => task.Dropped);
 
-    public List<WrittenRecord> LogOf(string topic, int partition = 0) =>
-        _logs.TryGetValue(new(topic, partition), out var log) ? log : _logs[new(topic, partition)] = [];
+    public List<WrittenRecord> LogOf(string topic, int partition = 0)
+    {
+        var key = new TopicPartition(topic, partition);
+        if (!_logs.TryGetValue(key, out var log))
+        {
+            log = [];
+            _logs[key] = log;
+        }
+
+        return log;
+    }
 
     /// <summary>Lets some tasks process a few records, commit, or die.</summary>
     public void Stir(int steps)
@@ -66,9 +75,17 @@ internal sealed class SimulatedTasks
     /// <summary>Processes and commits until nothing changes.</summary>
     public void Settle()
     {
-        while (_tasks.Count(task => task.Process(int.MaxValue) | task.Commit()) > 0)
+        bool hasChanged;
+        do
         {
+            hasChanged = false;
+            foreach (var task in _tasks)
+            {
+                hasChanged |= task.Process(int.MaxValue);
+                hasChanged |= task.Commit();
+            }
         }
+        while (hasChanged);
     }
 
     private sealed class Instance : IOutput

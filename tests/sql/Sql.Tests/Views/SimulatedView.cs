@@ -58,9 +58,7 @@ internal sealed class SimulatedView : IDisposable
             new ViewOptions(topic => _partitions[topic], grace));
         var builder = new StreamsBuilder();
         Plan.Build(builder)
-            .Map((key, row) => (
-                key is null ? "" : Plan.Keys.Count == 0 ? (string)key.Values[0]! : TextOf(key.Values, Plan.Keys),
-                row is null ? null! : TextOf([.. key?.Values.Take(Plan.Keys.Count) ?? [], .. row], [.. Plan.Keys, .. Plan.Values])))
+            .Map((key, row) => (FormatKey(key?.Values), FormatResult(key?.Values, row)!))
             .To(Output, Serdes.For<string>(), Serdes.For<string>());
         Topology = builder.Build();
         Tasks = new SimulatedTasks(Topology, _partitions, random);
@@ -101,6 +99,27 @@ internal sealed class SimulatedView : IDisposable
     }
 
     public void Dispose() => _host.Dispose();
+
+    private string FormatKey(object?[]? key)
+    {
+        if (key is null)
+        {
+            return "";
+        }
+
+        return Plan.Keys.Count == 0 ? (string)key[0]! : TextOf(key, Plan.Keys);
+    }
+
+    private string? FormatResult(object?[]? key, object?[]? row)
+    {
+        if (row is null)
+        {
+            return null;
+        }
+
+        var keyValues = key?.Take(Plan.Keys.Count) ?? [];
+        return TextOf([.. keyValues, .. row], [.. Plan.Keys, .. Plan.Values]);
+    }
 
     private string TextOf(object?[] row, IReadOnlyList<Column> columns) =>
         string.Join('|', row.Select((value, index) => value is null ? "null" : PgText.Format(value, columns[index].Type, _context)));

@@ -101,13 +101,13 @@ public sealed class ViewOracleTests
 
     private static void AssertEqual(List<string> wanted, List<string> actual, string what)
     {
-        static string Only(List<string> rows, List<string> others) => string.Join(
+        static string FormatSurplus(List<string> rows, List<string> others) => string.Join(
             "\n",
             rows.Distinct().Where(row => rows.Count(row.Equals) > others.Count(row.Equals)).Take(5)
                 .Select(row => row.Replace("xxxxxxxxxx", "").Replace("yyyyyyyyyy", "")));
         if (!wanted.SequenceEqual(actual))
         {
-            Assert.Fail($"{what}\nThe view lacks:\n{Only(wanted, actual)}\nIt has too many of:\n{Only(actual, wanted)}");
+            Assert.Fail($"{what}\nThe view lacks:\n{FormatSurplus(wanted, actual)}\nIt has too many of:\n{FormatSurplus(actual, wanted)}");
         }
     }
 

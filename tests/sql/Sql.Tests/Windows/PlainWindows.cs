@@ -8,12 +8,12 @@ public sealed record Reading(string Sensor, int? Value, long Time);
 
 /// <summary>An entry of the table that the groups become.</summary>
 /// <param name="Results">COUNT(*), COUNT, SUM, MIN, MAX and LATEST_BY_OFFSET of the values; null once the window is gone.</param>
-/// <param name="Time">Of the record that tells of it.</param>
+/// <param name="Time">The timestamp of the result record.</param>
 public sealed record Reported(string Sensor, long Start, long End, string? Results, long Time);
 
 /// <summary>
-/// Random records, a query with a window over them, and what it has to tell: worked out by a plain loop that keeps all records and adds them up again
-/// each time.
+/// Random records, a windowed query over them, and its expected results. The model keeps all records and aggregates
+/// them again for each result.
 /// </summary>
 /// <remarks>Times are multiples of <see cref="Tick"/>, so that records often lie right at the bounds of windows.</remarks>
 public sealed class PlainWindows
@@ -39,14 +39,24 @@ public sealed class PlainWindows
         _advance = kind == "HOPPING" ? random.Next(1, (int)(_size / Tick) + 1) * Tick : _size;
         long? grace = random.Next(4) == 0 ? null : random.Next(8) * Tick;
         _grace = grace ?? (isFinal ? 0 : Day - _size);
-        Clause = $"WINDOW {kind} ({(kind == "SESSION" ? "" : "SIZE ")}{_size} MILLISECONDS{(kind == "HOPPING" ? $", ADVANCE BY {_advance} MILLISECONDS" : "")}{(grace is null ? "" : $", GRACE PERIOD {grace} MILLISECONDS")})";
+        var sizeKeyword = kind == "SESSION" ? "" : "SIZE ";
+        var advanceClause = kind == "HOPPING" ? $", ADVANCE BY {_advance} MILLISECONDS" : "";
+        var graceClause = grace is null ? "" : $", GRACE PERIOD {grace} MILLISECONDS";
+        Clause = $"WINDOW {kind} ({sizeKeyword}{_size} MILLISECONDS{advanceClause}{graceClause})";
         var time = 20 * Tick;
         for (var i = 0; i < Records; i++)
         {
-            time = Math.Max(
-                0,
-                time + (random.Next(10) switch { 0 => -random.Next(30), 1 => random.Next(20), < 5 => -random.Next(6), _ => random.Next(5) } * Tick));
-            Input.Add(new Reading(random.Next(3) switch { 0 => "a", 1 => "b", _ => "c" }, random.Next(5) == 0 ? null : random.Next(-9, 10), time));
+            var ticks = random.Next(10) switch
+            {
+                0 => -random.Next(30),
+                1 => random.Next(20),
+                < 5 => -random.Next(6),
+                _ => random.Next(5),
+            };
+            time = Math.Max(0, time + (ticks * Tick));
+            var sensor = random.Next(3) switch { 0 => "a", 1 => "b", _ => "c" };
+            int? value = random.Next(5) == 0 ? null : random.Next(-9, 10);
+            Input.Add(new Reading(sensor, value, time));
         }
 
         if (kind == "SESSION")
@@ -59,12 +69,12 @@ public sealed class PlainWindows
         }
     }
 
-    /// <summary>As the query has it.</summary>
+    /// <summary>The query's WINDOW clause.</summary>
     public string Clause { get; }
 
     public List<Reading> Input { get; } = [];
 
-    /// <summary>All that the query tells, in order.</summary>
+    /// <summary>The query's expected results, in order.</summary>
     public List<Reported> Output { get; } = [];
 
     /// <summary>How many records came too late for some window.</summary>
@@ -74,11 +84,14 @@ public sealed class PlainWindows
     {
         var readings = group.ToList();
         var values = readings.Select(reading => reading.Value).OfType<int>().ToList();
-        return string.Join(' ', new object?[] { readings.Count, values.Count, values.Sum(), values.Count == 0 ? null : values.Min(), values.Count == 0 ? null : values.Max(), values.Count == 0 ? null : values[^1] }
-            .Select(item => item is null ? "null" : Convert.ToString(item, CultureInfo.InvariantCulture)));
+        int? min = values.Count == 0 ? null : values.Min();
+        int? max = values.Count == 0 ? null : values.Max();
+        int? latest = values.Count == 0 ? null : values[^1];
+        int?[] results = [readings.Count, values.Count, values.Sum(), min, max, latest];
+        return string.Join(' ', results.Select(result => result?.ToString(CultureInfo.InvariantCulture) ?? "null"));
     }
 
-    /// <summary>A window takes records until the latest time of any record is its end and the grace period.</summary>
+    /// <summary>A window takes records until stream time reaches its end plus the grace period.</summary>
     private void Times(bool isFinal)
     {
         var now = 0L;
@@ -99,7 +112,12 @@ public sealed class PlainWindows
                     continue;
                 }
 
-                var group = groups.TryGetValue((start, reading.Sensor), out var there) ? there : groups[(start, reading.Sensor)] = [];
+                if (!groups.TryGetValue((start, reading.Sensor), out var group))
+                {
+                    group = [];
+                    groups[(start, reading.Sensor)] = group;
+                }
+
                 group.Add(reading);
                 if (!isFinal)
                 {
@@ -126,7 +144,7 @@ public sealed class PlainWindows
     {
         var now = 0L;
         var sessions = new List<List<(int Number, Reading Reading)>>();
-        Reported Tell(List<(int Number, Reading Reading)> session, bool isGone)
+        Reported CreateResult(List<(int Number, Reading Reading)> session, bool isGone)
         {
             var end = session.Max(entry => entry.Reading.Time);
             return new Reported(
@@ -159,14 +177,14 @@ public sealed class PlainWindows
             {
                 // A session that keeps its bounds is not replaced.
                 Output.AddRange(
-                    near.Select(session => Tell(session, isGone: true)).Where(gone => (gone.Start, gone.End) != (reading.Time, reading.Time)));
-                Output.Add(Tell(merged, isGone: false));
+                    near.Select(session => CreateResult(session, isGone: true)).Where(gone => (gone.Start, gone.End) != (reading.Time, reading.Time)));
+                Output.Add(CreateResult(merged, isGone: false));
             }
         }
 
         if (isFinal)
         {
-            Output.AddRange(sessions.Select(session => Tell(session, isGone: false)).Where(reported => reported.End + _size + _grace < now));
+            Output.AddRange(sessions.Select(session => CreateResult(session, isGone: false)).Where(reported => reported.End + _size + _grace < now));
         }
     }
 }

@@ -22,12 +22,12 @@ public sealed class WindowModelTests
         var late = 0;
         for (var seed = 1; seed <= Seeds; seed++)
         {
-            var plain = new PlainWindows(seed, kind, isFinal);
+            var model = new PlainWindows(seed, kind, isFinal);
             // Every other time, the groups are those of the records' keys.
             var group = seed % 2 == 0 ? "id" : "sensor";
-            var query = $"{plain.Clause}, seed {seed}";
-            var reported = Run(plain, $"CREATE TABLE groups AS SELECT {group}, {PlainWindows.Aggregates} FROM readings {plain.Clause} GROUP BY {group} EMIT {(isFinal ? "FINAL" : "CHANGES")};");
-            var wanted = plain.Output;
+            var query = $"{model.Clause}, seed {seed}";
+            var reported = Run(model, $"CREATE TABLE groups AS SELECT {group}, {PlainWindows.Aggregates} FROM readings {model.Clause} GROUP BY {group} EMIT {(isFinal ? "FINAL" : "CHANGES")};");
+            var wanted = model.Output;
             if (isFinal)
             {
                 // Windows that end together have no order.
@@ -37,7 +37,7 @@ public sealed class WindowModelTests
 
             Assert.True(wanted.SequenceEqual(reported),
                 $"{query}\nLoop: {string.Join("\n      ", wanted)}\nSQL:  {string.Join("\n      ", reported)}");
-            late += plain.Late;
+            late += model.Late;
         }
 
         Assert.NotEqual(0, late);
@@ -47,14 +47,14 @@ public sealed class WindowModelTests
         [.. reported.OrderBy(emitted => emitted.Start).ThenBy(emitted => emitted.End)
             .ThenBy(emitted => emitted.Sensor, StringComparer.Ordinal)];
 
-    private static List<Reported> Run(PlainWindows plain, string query)
+    private static List<Reported> Run(PlainWindows model, string query)
     {
         var jsonObject = new JsonObject
         {
             ["statements"] = new JsonArray(
                 "CREATE STREAM readings (id STRING KEY, sensor STRING, val INT) WITH (KAFKA_TOPIC='readings', VALUE_FORMAT='JSON', PARTITIONS=1);",
                 query),
-            ["inputs"] = new JsonArray([.. plain.Input.Select(reading => new JsonObject
+            ["inputs"] = new JsonArray([.. model.Input.Select(reading => new JsonObject
             {
                 ["topic"] = "readings",
                 ["key"] = reading.Sensor,

@@ -5,7 +5,7 @@ using Milena.Commands;
 
 namespace Milena.Sql.Integration.Tests.ClientApi.Shell;
 
-/// <summary>A session of the shell with a server whose responds are written here.</summary>
+/// <summary>A session of the shell with a fake server that has fixed responses.</summary>
 public abstract class ShellTest : IAsyncLifetime
 {
     /// <summary>With a value that would move the cursor, and turn the direction of the text.</summary>

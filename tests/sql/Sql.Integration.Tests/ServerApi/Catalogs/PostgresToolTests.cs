@@ -22,13 +22,13 @@ public sealed class PostgresToolTests(CatalogInTest catalog, RealPostgres real)
         var script = Commands.Split(' ').Concat(isCurrent ? ["drg", "z"] : [])
             .SelectMany(command => endings.Select(ending => command + ending))
             .Concat(["d+ orders", "d+ topics.users", "d+ pg_class", "d+ pg_roles", "dv+", "sv orders", "df lpad", "z"]);
-        var shown = await PostgresInTest.RunAsync(
+        var output = await PostgresInTest.RunAsync(
             string.Concat(script.Select(command => $"\\{command}\n")), ProgramOf("psql", isCurrent), "-XA", Address);
-        Assert.DoesNotContain(shown.Split('\n'), line => line.Contains("ERROR", StringComparison.Ordinal));
-        Assert.Contains("\"users_pkey\" PRIMARY KEY, btree (id)", shown, StringComparison.Ordinal);
-        Assert.Contains("Stream on the topic orders (JSON)", shown, StringComparison.Ordinal);
-        Assert.Contains("primary key, btree, for table \"public.users\"", shown, StringComparison.Ordinal);
-        Assert.Contains("pg_catalog|lpad|text|text, integer|func", shown, StringComparison.Ordinal);
+        Assert.DoesNotContain(output.Split('\n'), line => line.Contains("ERROR", StringComparison.Ordinal));
+        Assert.Contains("\"users_pkey\" PRIMARY KEY, btree (id)", output, StringComparison.Ordinal);
+        Assert.Contains("Stream on the topic orders (JSON)", output, StringComparison.Ordinal);
+        Assert.Contains("primary key, btree, for table \"public.users\"", output, StringComparison.Ordinal);
+        Assert.Contains("pg_catalog|lpad|text|text, integer|func", output, StringComparison.Ordinal);
     }
 
     [SkippableTheory]

@@ -28,7 +28,17 @@ public sealed class SessionSettingTests(CatalogInTest catalog, RealPostgres real
     public Task Intervals_of_seed_1_are_written_and_read_as_in_PostgreSQL(string style)
     {
         var random = new Random(1);
-        int Part(int max) => random.Next(3) == 0 ? 0 : random.Next(3) == 0 ? random.Next(-1, 2) : random.Next(-max, max);
+        int Part(int max)
+        {
+            if (random.Next(3) == 0)
+            {
+                return 0;
+            }
+
+            var isNearZero = random.Next(3) == 0;
+            return isNearZero ? random.Next(-1, 2) : random.Next(-max, max);
+        }
+
         decimal Seconds() => Part(9000) / (random.Next(2) == 0 ? 1m : 1000m);
         var values = Enumerable.Range(0, TestProfile.IsNightly ? 5000 : 300).Select(_ => FormattableString.Invariant(
             $"(make_interval(months => {Part(30)}, days => {Part(40)}, mins => {Part(3000)}, secs => {Seconds()}))"));

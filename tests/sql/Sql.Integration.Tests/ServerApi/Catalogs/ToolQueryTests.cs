@@ -51,7 +51,7 @@ public sealed class ToolQueryTests(CatalogInTest catalog)
     [SkippableFact]
     public async Task Psql_lists_and_describes_streams_tables_and_topics()
     {
-        var shown = await PostgresInTest.PsqlAsync(catalog.Server.Port, """
+        var output = await PostgresInTest.PsqlAsync(catalog.Server.Port, """
             \d
             \d users
             \dv topics.users
@@ -86,7 +86,7 @@ public sealed class ToolQueryTests(CatalogInTest catalog)
             _offset|bigint||not null|
             _timestamp|timestamp with time zone||not null|
             """,
-            shown);
+            output);
     }
 
     [Theory]

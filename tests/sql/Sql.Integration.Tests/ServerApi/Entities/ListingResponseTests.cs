@@ -104,12 +104,12 @@ public sealed class ListingResponseTests
             await registry.RegisterAsync("a-value", new SchemaDefinition(SchemaFormat.Avro, $"\"{type}\""));
         }
 
-        var asking = new StatementHarness(schemas: registry);
+        var harness = new StatementHarness(schemas: registry);
         Assert.Equal(
             """{"@type":"assert_schema","statementText":"ASSERT SCHEMA SUBJECT 'a-value' ID 1;","subject":"a-value","id":1,"exists":true}""",
-            await asking.JsonAsync("ASSERT SCHEMA SUBJECT 'a-value' ID 1"));
-        Assert.False((await asking.QueryAsync<AssertedSchema>("ASSERT NOT EXISTS SCHEMA ID 3")).Exists);
-        var error = await Assert.ThrowsAsync<RejectedException>(() => asking.EntityAsync("ASSERT SCHEMA SUBJECT 'a-value' ID 3 TIMEOUT 0 SECONDS"));
+            await harness.JsonAsync("ASSERT SCHEMA SUBJECT 'a-value' ID 1"));
+        Assert.False((await harness.QueryAsync<AssertedSchema>("ASSERT NOT EXISTS SCHEMA ID 3")).Exists);
+        var error = await Assert.ThrowsAsync<RejectedException>(() => harness.EntityAsync("ASSERT SCHEMA SUBJECT 'a-value' ID 3 TIMEOUT 0 SECONDS"));
         Assert.Equal("Schema with subject name a-value id 3 does not exist", error.Message);
     }
 
@@ -117,12 +117,12 @@ public sealed class ListingResponseTests
     public async Task Wait_until_an_assertion_holds()
     {
         var time = new FakeTimeProvider();
-        var asking = new StatementHarness(time: time);
-        var response = asking.EntityAsync("ASSERT TOPIC late TIMEOUT 3600 SECONDS");
+        var harness = new StatementHarness(time: time);
+        var response = harness.EntityAsync("ASSERT TOPIC late TIMEOUT 3600 SECONDS");
         Assert.False(response.IsCompleted);
 
         // The views in memory never yield, so the statement has set its timer by now.
-        asking.Memory.Partitions["late"] = 1;
+        harness.Memory.Partitions["late"] = 1;
         time.Advance(TimeSpan.FromSeconds(1));
 
         Assert.IsType<AssertedTopic>(await response.InTime());

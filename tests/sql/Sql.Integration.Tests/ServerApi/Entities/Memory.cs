@@ -4,7 +4,7 @@ using Milena.Sql.Server.Entities;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Entities;
 
-/// <summary>A cluster of names and numbers, on which an engine runs its statements.</summary>
+/// <summary>A fake cluster that has metadata but no records, on which an engine runs its statements.</summary>
 internal sealed class Memory : IStreamHost, ITopicView, IQueryView
 {
     public Dictionary<string, int> Partitions { get; } = [];

@@ -106,10 +106,15 @@ public sealed class SourceAndQueryResponseTests
         Assert.Equal(
             (statement + ";", kind, fields, sinks),
             (query.StatementText, query.QueryType, string.Join(' ', query.Fields.Select(field => field.Name)), query.Sinks.Count));
-        Assert.Contains(
-            kind == "PULL" ? "[ SOURCE ] | Schema: `ID` INTEGER KEY" : "Source: ",
-            kind == "PULL" ? query.ExecutionPlan : query.Topology,
-            StringComparison.Ordinal);
+        if (kind == "PULL")
+        {
+            Assert.Contains("[ SOURCE ] | Schema: `ID` INTEGER KEY", query.ExecutionPlan, StringComparison.Ordinal);
+        }
+        else
+        {
+            Assert.Contains("Source: ", query.Topology, StringComparison.Ordinal);
+        }
+
         Assert.Null(query.State);
         Assert.Equal(2, _harness.Memory.Statuses.Count);
         Assert.DoesNotContain("BLUE", _harness.Memory.Partitions.Keys);

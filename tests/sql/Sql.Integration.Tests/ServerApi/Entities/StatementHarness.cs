@@ -27,13 +27,13 @@ internal sealed class StatementHarness
     /// <summary>Two streams, of which a query fills one, and a table.</summary>
     public static StatementHarness WithWidgets()
     {
-        var asking = new StatementHarness();
-        asking.Run("""
+        var harness = new StatementHarness();
+        harness.Run("""
             CREATE STREAM widgets (id INT KEY, colour STRING, weight_g DECIMAL(6, 2), tags ARRAY<STRING>, place STRUCT<x DOUBLE>, head BYTES HEADER('h')) WITH (KAFKA_TOPIC='widgets', VALUE_FORMAT='JSON', PARTITIONS=3);
             CREATE STREAM widgets_red AS SELECT * FROM widgets WHERE colour='RED';
             CREATE TABLE heavy AS SELECT colour, COUNT(*) AS n FROM widgets WINDOW TUMBLING (SIZE 1 MINUTE) GROUP BY colour;
             """);
-        return asking;
+        return harness;
     }
 
     public void Run(string statements)

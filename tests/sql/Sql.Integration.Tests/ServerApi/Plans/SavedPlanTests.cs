@@ -81,9 +81,12 @@ public sealed class SavedPlanTests
         {
             var statement = Assert.Single(engine.Parse((string)line["statement"]!));
             var change = engine.Prepare(statement, engine.Settings)!;
-            change = change is AddQuery query
-                ? query with { Id = query.IdAt(number), Begins = new Dictionary<string, TopicStart> { ["orders"] = new([0], OrdersTopic) } }
-                : change;
+            if (change is AddQuery query)
+            {
+                var starts = new Dictionary<string, TopicStart> { ["orders"] = new([0], OrdersTopic) };
+                change = query with { Id = query.IdAt(number), Begins = starts };
+            }
+
             written.Add(
                 new JsonObject { ["statement"] = statement.Text + ";", ["plan"] = JsonNode.Parse(SavedPlan.Write(change)) }.ToJsonString(Readable));
             engine.Apply(change, number++, statement.Text);
@@ -112,8 +115,12 @@ public sealed class SavedPlanTests
         var statement = engine.Parse(
             "CREATE OR REPLACE STREAM named AS SELECT orders.id AS id, name FROM orders JOIN people ON orders.id = people.id;").Single();
         var saved = JsonNode.Parse(SavedPlan.Write(engine.Prepare(statement, engine.Settings)!))!.AsObject();
-        // Plans of the first version do not have it.
-        Assert.Equal(!isNew, !isNew && saved.Remove("movesStreams"));
+        if (!isNew)
+        {
+            // Plans of the first version do not have this field.
+            Assert.True(saved.Remove("movesStreams"));
+        }
+
         engine.Apply(SavedPlan.Read(Encoding.UTF8.GetBytes(saved.ToJsonString()), statement), 1, statement.Text);
         engine.Execute(statement);
         Assert.Equal(isNew, !engine.Queries.Single().Topology.Describe().Contains("SourceKeyed", StringComparison.Ordinal));
@@ -186,9 +193,13 @@ public sealed class SavedPlanTests
         using var host = HostWithTopics();
         var engine = new Engine(host, new Dictionary<string, string>());
         engine.Execute(engine.Parse("CREATE STREAM orders (n INT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');").Single());
-        Statement Query(string one) => engine.Parse($"CREATE TABLE t AS SELECT n, MAX({one}) AS v FROM orders GROUP BY n;").Single();
+        Statement Query(string expression) => engine.Parse($"CREATE TABLE t AS SELECT n, MAX({expression}) AS v FROM orders GROUP BY n;").Single();
         var plan = JsonNode.Parse(SavedPlan.Write(engine.Prepare(Query(planned), engine.Settings)!))!.AsObject();
-        Assert.True(!isEarlier || plan.Remove("exactNumbers"));
+        if (isEarlier)
+        {
+            Assert.True(plan.Remove("exactNumbers"));
+        }
+
         var change = (AddQuery)SavedPlan.Read(Encoding.UTF8.GetBytes(plan.ToJsonString()), Query(value));
         engine.Apply(change, 1, Query(value).Text);
         host.Write("orders", null, """{"N":100000000}"""u8.ToArray(), 1000);

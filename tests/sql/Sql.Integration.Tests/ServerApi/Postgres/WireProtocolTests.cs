@@ -9,7 +9,7 @@ using Milena.Support;
 
 namespace Milena.Sql.Integration.Tests.ServerApi.Postgres;
 
-/// <summary>What drivers do seldom or never: portals in portions, wrong messages, and leaving without a word.</summary>
+/// <summary>What drivers seldom or never do: suspended portals, malformed messages and abrupt disconnects.</summary>
 [Trait("Set", "Full")]
 [Collection(PostgresInTest.Collection)]
 public sealed class WireProtocolTests(PostgresInTest server)

@@ -92,7 +92,13 @@ public sealed class MaterializedViewTests(PostgresInTest server)
 
         var notices = new List<string>();
         await using var connection = await server.Source.OpenConnectionAsync();
-        connection.Notice += (_, e) => notices.AddRange(e.Notice.Severity == "WARNING" ? [e.Notice.MessageText] : []);
+        connection.Notice += (_, e) =>
+        {
+            if (e.Notice.Severity == "WARNING")
+            {
+                notices.Add(e.Notice.MessageText);
+            }
+        };
         await RunAsync(connection, $"CREATE MATERIALIZED VIEW warned_too AS {Query}");
         Assert.Equal(warnings, notices);
 

@@ -121,9 +121,14 @@ public sealed class ViewRecoveryTests(BrokerFixture broker) : IClassFixture<Brok
     private static IEnumerable<string> Apply(string changes)
     {
         var rows = changes.Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => line.Split('\t')).ToList();
-        return rows is [{ Length: 4 }, ..]
-            ? rows.GroupBy(row => string.Join('\t', row[..3]))
-                .Where(row => row.Sum(change => int.Parse(change[3], CultureInfo.InvariantCulture)) > 0).Select(row => row.Key)
-            : rows.GroupBy(row => (row[0], row[1])).Select(versions => string.Join('\t', versions.Last()));
+        var hasRowDiff = rows is [{ Length: 4 }, ..];
+        if (!hasRowDiff)
+        {
+            return rows.GroupBy(row => (row[0], row[1])).Select(versions => string.Join('\t', versions.Last()));
+        }
+
+        return rows.GroupBy(row => string.Join('\t', row[..3]))
+            .Where(row => row.Sum(change => int.Parse(change[3], CultureInfo.InvariantCulture)) > 0)
+            .Select(row => row.Key);
     }
 }
