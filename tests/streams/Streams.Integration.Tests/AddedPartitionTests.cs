@@ -11,7 +11,7 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
     private readonly CancellationToken _deadline = Wait.Token();
     private readonly string _id = Guid.NewGuid().ToString("N")[..8];
 
-    /// <summary>Hears soon of what is new.</summary>
+    /// <summary>Refreshes its metadata often, so it soon sees new partitions.</summary>
     private MilenaClient _client = null!;
 
     public Task InitializeAsync()
@@ -32,20 +32,20 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         await SendAsync("words", 40);
         await app.WhenAsync(() => CountOf(app) == 40);
         await _client.Admin.CreatePartitionsAsync(Name("words"), 3, _deadline);
-        await FailsAsync(app);
+        await AssertFailsAsync(app);
         // Also where the state is that of an earlier run.
         await using var next = builder.Start(_client, Name("app"), Often);
-        await FailsAsync(next);
+        await AssertFailsAsync(next);
         Assert.Equal(2, (await _client.Admin.DescribeTopicAsync($"{Name("app")}-counts-changelog")).Partitions.Count);
 
-        async Task FailsAsync(StreamsApplication one)
+        async Task AssertFailsAsync(StreamsApplication application)
         {
-            var failure = await Assert.ThrowsAsync<StreamsException>(() => one.Completion.WaitAsync(_deadline));
+            var failure = await Assert.ThrowsAsync<StreamsException>(() => application.Completion.WaitAsync(_deadline));
             Assert.StartsWith(
                 $"The topic {Name("words")} has 3 partitions, and the application {Name("app")} has state for 2.",
                 failure.Message,
                 StringComparison.Ordinal);
-            Assert.Equal(StreamsState.Failed, one.State);
+            Assert.Equal(StreamsState.Failed, application.State);
         }
     }
 
@@ -97,7 +97,7 @@ public sealed class AddedPartitionTests(BrokerFixture milena) : IClassFixture<Br
         await using var app = builder.Start(_client, Name("app"), Often);
         await app.WhenRunningAsync(_deadline);
         await _client.Admin.CreatePartitionsAsync(Name("products"), 3, _deadline);
-        // One that has not heard of the topic before.
+        // A new client has no stale metadata of the topic.
         await using var sender = milena.Broker.CreateClient();
         for (var partition = 0; partition < 3; partition++)
         {

@@ -180,7 +180,7 @@ public sealed class ApplicationTests(BrokerFixture milena) : IClassFixture<Broke
         await CreateAsync("second", 1);
         var builder = new StreamsBuilder();
         builder.Stream<string, string>([Name("first"), Name("second")]).GroupByKey().Count("counts");
-        // A member that shares out by what it knew before hears a second later that the topic is gone.
+        // A member that assigns partitions from stale metadata learns a second later that the topic is gone.
         await using var client = milena.Broker.CreateClient(new ClientOptions { MetadataMaxAge = TimeSpan.FromSeconds(1) });
         await using var app = builder.Start(
             client, Name("both"), new StreamsOptions { Consumer = new ConsumerOptions { HeartbeatInterval = TimeSpan.FromMilliseconds(100) } });

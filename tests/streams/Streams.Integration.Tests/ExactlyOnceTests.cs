@@ -151,7 +151,8 @@ public sealed class ExactlyOnceTests(BrokerFixture milena) : IClassFixture<Broke
         for (var i = 0L; i < records; i++)
         {
             var record = await consumer.NextAsync(cancellation);
-            (results.TryGetValue(record.Key!, out var values) ? values : results[record.Key!] = []).Add(record.Value);
+            results.TryAdd(record.Key!, []);
+            results[record.Key!].Add(record.Value);
         }
 
         return results;

@@ -126,8 +126,11 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
         {
             await Task.WhenAll(app.SetThreadCountAsync(threads, Deadline), SendAsync());
             Assert.Equal(threads, app.ThreadCount);
-            await milena.Broker.WhenAsync(async () => await Client.Admin.DescribeGroupAsync(_id, cancellation: Deadline) is var group
-                && group.Members.Count == threads && group.Members.All(member => member.Partitions.Count > 0));
+            await milena.Broker.WhenAsync(async () =>
+            {
+                var group = await Client.Admin.DescribeGroupAsync(_id, cancellation: Deadline);
+                return group.Members.Count == threads && group.Members.All(member => member.Partitions.Count > 0);
+            });
             await WhenCountedAsync(app, ++round);
         }
 
@@ -368,7 +371,7 @@ public sealed class HostedApplicationTests(BrokerFixture milena) : IClassFixture
             await Client.Producer.SendAsync(Topic, $"word {word}", "x", new Quoted(), Serdes.For<string>())));
     }
 
-    /// <summary>After the first round, no word may ever be called absent, wherever its task is on its way to.</summary>
+    /// <summary>After the first round, no word may be reported as absent, even while its task migrates.</summary>
     private async Task WhenCountedAsync(StreamsApplication app, long times)
     {
         for (var word = 0; word < Words; word++)

@@ -115,7 +115,15 @@ public sealed class PendingCallTests(BrokerFixture milena) : IClassFixture<Broke
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _builder.Stream<string, string>(Input)
             .MapValuesAsync(async (value, cancellation) =>
-                _reached.TrySetResult() ? throw new IOException(await QueryAsync(value, cancellation)) : value)
+            {
+                var isFirstCall = _reached.TrySetResult();
+                if (isFirstCall)
+                {
+                    throw new IOException(await QueryAsync(value, cancellation));
+                }
+
+                return value;
+            })
             .ForEach((_, _) => ended.SetResult());
         await using var app = await StartAsync(new StreamsOptions());
         await app.PauseAsync(Deadline);

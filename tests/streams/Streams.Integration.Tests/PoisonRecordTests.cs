@@ -19,7 +19,15 @@ public sealed class PoisonRecordTests(BrokerFixture milena) : IClassFixture<Brok
         var emitted = new ConcurrentQueue<string>();
         var builder = new StreamsBuilder();
         builder.Stream<string, string>("words").GroupByKey().Count("counts").ToStream()
-            .Peek((word, _) => emitted.Enqueue(word == "bad" ? throw new InvalidOperationException("The word is bad.") : word));
+            .Peek((word, _) =>
+            {
+                if (word == "bad")
+                {
+                    throw new InvalidOperationException("The word is bad.");
+                }
+
+                emitted.Enqueue(word);
+            });
         var failures = 0;
         var failedOften = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var options = new StreamsOptions
@@ -27,7 +35,11 @@ public sealed class PoisonRecordTests(BrokerFixture milena) : IClassFixture<Brok
             EmitsEagerly = false,
             CommitInterval = TimeSpan.FromSeconds(1),
             Time = new RunningClock(speed: 10),
-            OnFailure = _ => ++failures == 5 && failedOften.TrySetResult() ? FailureResponse.Stop : FailureResponse.Restart,
+            OnFailure = _ =>
+            {
+                failures++;
+                return failures == 5 && failedOften.TrySetResult() ? FailureResponse.Stop : FailureResponse.Restart;
+            },
         };
 
         await using (builder.Start(milena.Broker.Client, "failing", options))

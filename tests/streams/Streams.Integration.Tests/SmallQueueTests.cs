@@ -30,9 +30,19 @@ public sealed class SmallQueueTests(BrokerFixture milena) : IClassFixture<Broker
                 return count + 1;
             })
             .ToStream()
-            .Peek((key, count) => last[key] = key is "a7" or "b150" && count % 10 == 0 && failures.AddOrUpdate($"{key} {count}", 1, (_, n) => n + 1) < 3
-                ? throw new InvalidOperationException("It fails twice.")
-                : count);
+            .Peek((key, count) =>
+            {
+                if (key is "a7" or "b150" && count % 10 == 0)
+                {
+                    var attempts = failures.AddOrUpdate($"{key} {count}", 1, (_, previous) => previous + 1);
+                    if (attempts < 3)
+                    {
+                        throw new InvalidOperationException("It fails twice.");
+                    }
+                }
+
+                last[key] = count;
+            });
         var disk = Directory.CreateTempSubdirectory("milena-small-");
         var state = Directory.CreateTempSubdirectory("milena-small-");
         var options = new StreamsOptions

@@ -64,7 +64,7 @@ public sealed class StandbyReplicaTests(BrokerFixture milena) : IClassFixture<Br
         await app.WhenAsync(() => restored.Count == Partitions && app.State == StreamsState.Running);
         Assert.Equal(Keys, counts.Count);
         Assert.All(counts.All(), entry => Assert.Equal(2, entry.Value));
-        // Nothing was left to read, and it was not little.
+        // Each changelog had many records, and the standby had already read all of them.
         Assert.All(restored.Values, progress => Assert.Equal((progress.End, true), (progress.Start, progress.End > Keys / Partitions / 2)));
         _isSilent = false;
     }

@@ -28,7 +28,8 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
             .MapValues(word =>
             {
                 time.Advance(TimeSpan.FromSeconds(1));
-                if (++processed == Records)
+                processed++;
+                if (processed == Records)
                 {
                     seen.Wait(deadline);
                 }
@@ -132,7 +133,10 @@ public sealed class TransactionCommitTests(BrokerFixture milena) : IClassFixture
             if (key is ApiKey.TxnOffsetCommit or ApiKey.EndTxn)
             {
                 _hasConsent = key == ApiKey.TxnOffsetCommit;
-                _ = _hasConsent ? Interlocked.Increment(ref _consents) : 0;
+                if (_hasConsent)
+                {
+                    Interlocked.Increment(ref _consents);
+                }
             }
             else if (key == ApiKey.Produce && _hasConsent)
             {

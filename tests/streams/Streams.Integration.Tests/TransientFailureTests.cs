@@ -23,11 +23,23 @@ public sealed class TransientFailureTests(BrokerFixture milena) : IClassFixture<
         var attempts = 0;
         void Check(string step, string value)
         {
-            if (step == failing && (value == "bad" || (value == "large" && ++attempts == 1)))
+            if (step != failing)
             {
-                throw value == "bad"
-                    ? new FormatException()
-                    : new InvalidOperationException("Wrapped by a library.", new InsufficientMemoryException());
+                return;
+            }
+
+            if (value == "bad")
+            {
+                throw new FormatException();
+            }
+
+            if (value == "large")
+            {
+                attempts++;
+                if (attempts == 1)
+                {
+                    throw new InvalidOperationException("Wrapped by a library.", new InsufficientMemoryException());
+                }
             }
         }
 

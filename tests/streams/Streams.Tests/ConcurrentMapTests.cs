@@ -49,8 +49,16 @@ public sealed class ConcurrentMapTests : IDisposable
     }
 
     /// <summary>Keys sort as their numbers. The first is empty, and the next ones are larger than a pooled array.</summary>
-    private static byte[] KeyOf(int number) =>
-        number == 0 ? [] : [.. new byte[number < 4 ? 300_000 : 0], (byte)(number >> 16), (byte)(number >> 8), (byte)number];
+    private static byte[] KeyOf(int number)
+    {
+        if (number == 0)
+        {
+            return [];
+        }
+
+        var padding = new byte[number < 4 ? 300_000 : 0];
+        return [.. padding, (byte)(number >> 16), (byte)(number >> 8), (byte)number];
+    }
 
     private static byte[]? ValueOf(int number, int round) =>
         (number + round) % 7 == 3 ? null : [.. Enumerable.Repeat((byte)(number + round), (number + (round * 50)) % 140)];

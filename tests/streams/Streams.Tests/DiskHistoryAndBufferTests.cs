@@ -55,8 +55,9 @@ public sealed class DiskHistoryAndBufferTests : IDisposable
                 Assert.Equal(expected.Get(key), actual.Get(key));
                 Assert.Equal(expected.Put(key, timeMs, value, value.Length), actual.Put(key, timeMs, value, value.Length));
             }
-            else if (expected.First is var (_, key, value))
+            else if (expected.First is { } first)
             {
+                var (_, key, value) = first;
                 Assert.Equal(key, actual.First?.Key);
                 Assert.Equal(value, actual.First?.Value);
                 expected.Remove(key);

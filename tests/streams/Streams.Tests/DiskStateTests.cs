@@ -70,7 +70,8 @@ public sealed class DiskStateTests
         for (var i = 0; i < 3000; i++)
         {
             var key = $"key-{i % 2000:0000}";
-            map.Put(System.Text.Encoding.UTF8.GetBytes(key), System.Text.Encoding.UTF8.GetBytes(expected[key] = $"{i}"));
+            expected[key] = $"{i}";
+            map.Put(System.Text.Encoding.UTF8.GetBytes(key), System.Text.Encoding.UTF8.GetBytes(expected[key]));
         }
 
         map.Remove("key-1500"u8);
@@ -134,7 +135,8 @@ public sealed class DiskStateTests
             }
             else
             {
-                var value = expected[key] = $"{i}"[random.Next(2)..];
+                var value = $"{i}"[random.Next(2)..];
+                expected[key] = value;
                 map.PutSmall(System.Text.Encoding.UTF8.GetBytes(key), System.Text.Encoding.UTF8.GetBytes(value));
             }
         }

@@ -80,7 +80,13 @@ public sealed class PackedEntriesTests
             }
             else
             {
-                var value = random.Next(10) == 0 ? null : new byte[random.Next(random.Next(300) == 0 ? 40_000 : 200)];
+                byte[]? value = null;
+                if (random.Next(10) != 0)
+                {
+                    var maxLength = random.Next(300) == 0 ? 40_000 : 200;
+                    value = new byte[random.Next(maxLength)];
+                }
+
                 random.NextBytes(value.AsSpan());
                 var change = new LoggedChange(value?.AsMemory(), i, random.Next(10) == 0 ? [new("v", null)] : []);
                 expected[name] = (Text(change), key.Length + (value?.Length ?? 0));

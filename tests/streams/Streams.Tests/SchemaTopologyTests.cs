@@ -44,7 +44,8 @@ public sealed class SchemaTopologyTests
         using var driver = new TopologyTestDriver(builder.Build());
 
         var error = Xunit.Record.Exception(() => driver.Send("baskets", "alice", new Basket("apples")));
-        Assert.Equal(isCompatible ? null : 409, error is null ? null : (int?)Assert.IsType<RegistryException>(error.GetBaseException()).ErrorCode);
+        int? errorCode = error is null ? null : Assert.IsType<RegistryException>(error.GetBaseException()).ErrorCode;
+        Assert.Equal(isCompatible ? null : 409, errorCode);
         Assert.Equal(isCompatible ? 2 : 1, (await _registry.GetVersionAsync("sold-value")).Version);
     }
 

@@ -78,14 +78,23 @@ public sealed class KafkaJoinTests
         });
     }
 
-    private static string Print(string topic, Record<byte[], byte[]> record, bool hasTime) =>
-        new JsonArray(
-            topic,
-            Text(record.HasKey ? record.Key : null),
-            Text(record.HasValue ? record.Value : null),
-            hasTime ? record.Timestamp.ToUnixTimeMilliseconds() : null).ToJsonString();
+    private static string Print(string topic, Record<byte[], byte[]> record, bool hasTime)
+    {
+        var key = Text(record.HasKey ? record.Key : null);
+        var value = Text(record.HasValue ? record.Value : null);
+        long? timestampMs = hasTime ? record.Timestamp.ToUnixTimeMilliseconds() : null;
+        return new JsonArray(topic, key, value, timestampMs).ToJsonString();
+    }
 
     /// <summary>Text as it is, other bytes in hexadecimal digits.</summary>
-    private static string? Text(byte[]? bytes) =>
-        bytes is null ? null : bytes.Any(value => (sbyte)value < 32) ? "0x" + Convert.ToHexStringLower(bytes) : Encoding.UTF8.GetString(bytes);
+    private static string? Text(byte[]? bytes)
+    {
+        if (bytes is null)
+        {
+            return null;
+        }
+
+        var isBinary = bytes.Any(value => (sbyte)value < 32);
+        return isBinary ? "0x" + Convert.ToHexStringLower(bytes) : Encoding.UTF8.GetString(bytes);
+    }
 }

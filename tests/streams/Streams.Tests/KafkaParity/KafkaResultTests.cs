@@ -48,14 +48,22 @@ public sealed class KafkaResultTests
         Assert.Equal(Recorded[topology].First()["description"]!.GetValue<string>(), builder.Build().Describe());
     }
 
-    private static string Print(string topic, Record<byte[], byte[]> record) =>
-        new JsonArray(
-            topic,
-            Text(record.HasKey ? record.Key : null),
-            Text(record.HasValue ? record.Value : null),
-            record.Timestamp.ToUnixTimeMilliseconds()).ToJsonString();
+    private static string Print(string topic, Record<byte[], byte[]> record)
+    {
+        var key = Text(record.HasKey ? record.Key : null);
+        var value = Text(record.HasValue ? record.Value : null);
+        return new JsonArray(topic, key, value, record.Timestamp.ToUnixTimeMilliseconds()).ToJsonString();
+    }
 
     /// <summary>Text as it is, other bytes in hexadecimal digits.</summary>
-    private static string? Text(byte[]? bytes) =>
-        bytes is null ? null : bytes.Any(value => (sbyte)value < 32) ? "0x" + Convert.ToHexStringLower(bytes) : Encoding.UTF8.GetString(bytes);
+    private static string? Text(byte[]? bytes)
+    {
+        if (bytes is null)
+        {
+            return null;
+        }
+
+        var isBinary = bytes.Any(value => (sbyte)value < 32);
+        return isBinary ? "0x" + Convert.ToHexStringLower(bytes) : Encoding.UTF8.GetString(bytes);
+    }
 }

@@ -47,7 +47,7 @@ internal static partial class Topologies
                 .CoGroup(b.Stream<string, string>("b").GroupBy((_, v) => v, name: "two"), Marked).Aggregate(() => "").ToStream().To("out"),
             ["cogroup-grouped"] = b =>
                 Group(b, "a").CoGroup<long>((_, v, sum) => sum + Number(v)).CoGroup(Group(b, "b"), (_, v, sum) => sum - Number(v)).Aggregate(() => 0)
-                .GroupBy((_, n) => (n % 2 == 0 ? "even" : "odd", n)).Reduce((x, y) => x + y, (x, y) => x - y).ToStream().To("out"),
+                .GroupBy((_, n) => (ParityOf(n), n)).Reduce((x, y) => x + y, (x, y) => x - y).ToStream().To("out"),
             ["cogroup-tumbling"] = b => Write(Two(b).WindowedBy(Tumble(5000, 2000)).Aggregate(() => "")),
             ["cogroup-sliding"] = b => Write(Two(b).WindowedBy(Slide(3000, 2000)).Aggregate(() => "", name: "all")),
             ["cogroup-session"] = b => Write(Two(b).WindowedBy(Gap(3000, 5000)).Aggregate(() => "", (_, x, y) => $"{x}|{y}")),

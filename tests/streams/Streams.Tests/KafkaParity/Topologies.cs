@@ -11,6 +11,10 @@ internal static partial class Topologies
 
     private static TimeSpan Ms(int value) => TimeSpan.FromMilliseconds(value);
 
+    private static string ParityOf(long number) => number % 2 == 0 ? "even" : "odd";
+
+    private static string SizeClassOf(string value) => Number(value) > 4 ? "large" : "small";
+
     private static Dictionary<string, Action<StreamsBuilder>> Stateless() => new()
     {
         ["filter"] = b => b.Stream<string, string>("a").Filter((_, v) => Number(v) > 4).To("out"),
@@ -50,7 +54,7 @@ internal static partial class Topologies
         ["aggregate"] = b => b.Stream<string, string>("a").GroupByKey().Aggregate(() => 100L, (_, v, sum) => sum + Number(v)).ToStream().To("out"),
         ["aggregate-to-null"] = b =>
             b.Stream<string, string>("a").GroupByKey().Aggregate(() => "", (_, v, all) => Number(v) == 0 ? null! : all + v).ToStream().To("out"),
-        ["sum-of-counts"] = b => b.Stream<string, string>("a").GroupByKey().Count().GroupBy((_, n) => (n % 2 == 0 ? "even" : "odd", n))
+        ["sum-of-counts"] = b => b.Stream<string, string>("a").GroupByKey().Count().GroupBy((_, n) => (ParityOf(n), n))
             .Aggregate(() => 0L, (_, n, sum) => sum + n, (_, n, sum) => sum - n).ToStream().To("out"),
         ["two-aggregates-of-new-keys"] = b =>
         {
@@ -71,7 +75,7 @@ internal static partial class Topologies
         ["table-map-values"] = b => b.Table<string, string>("a").MapValues((k, v) => k + v).ToStream().To("out"),
         ["table-map-values-kept"] = b => b.Table<string, string>("a").MapValues(v => Number(v) == 3 ? null! : v + v, "twice").ToStream().To("out"),
         ["table-group-count"] = b => b.Table<string, string>("a").GroupBy((k, v) => (v, k)).Count().ToStream().To("out"),
-        ["table-group-reduce"] = b => b.Table<string, string>("a").GroupBy((_, v) => (Number(v) > 4 ? "large" : "small", Number(v)))
+        ["table-group-reduce"] = b => b.Table<string, string>("a").GroupBy((_, v) => (SizeClassOf(v), Number(v)))
             .Reduce((x, y) => x + y, (x, y) => x - y).ToStream().To("out"),
         ["table-group-of-filtered"] = b => b.Table<string, string>("a").Filter((_, v) => Number(v) > 2).MapValues(v => v + "0")
             .GroupBy((k, v) => (v, k)).Count().ToStream().To("out"),
@@ -83,6 +87,7 @@ internal static partial class Topologies
     private static Dictionary<string, Action<StreamsBuilder>> TableJoins()
     {
         static string Both(string? x, string? y) => $"{x ?? "null"}+{y ?? "null"}";
+        static string GlobalKeyOf(string? value) => value is null ? null! : "k" + Number(value) % 4;
         var all = new Dictionary<string, Action<StreamsBuilder>>
         {
             ["table-table-join-kept"] = b =>
@@ -94,9 +99,9 @@ internal static partial class Topologies
             ["stream-table-join-of-new-keys"] = b =>
                 b.Stream<string, string>("a").SelectKey((_, v) => "k" + Number(v) % 4).Join(b.Table<string, string>("b"), Both).To("out"),
             ["stream-global-join"] = b => b.Stream<string, string>("a")
-                .Join(b.GlobalTable<string, string>("b"), (_, v) => v is null ? null! : "k" + Number(v) % 4, Both).To("out"),
+                .Join(b.GlobalTable<string, string>("b"), (_, v) => GlobalKeyOf(v), Both).To("out"),
             ["stream-global-left-join"] = b => b.Stream<string, string>("a")
-                .LeftJoin(b.GlobalTable<string, string>("b"), (_, v) => v is null ? null! : "k" + Number(v) % 4, Both).To("out"),
+                .LeftJoin(b.GlobalTable<string, string>("b"), (_, v) => GlobalKeyOf(v), Both).To("out"),
         };
         var kinds = new Dictionary<string, Func<KTable<string, string>, KTable<string, string>, KTable<string, string>>>
         {

@@ -32,13 +32,13 @@ public sealed class KRelationTests
     public void A_window_function_corrects_the_neighbours_of_a_changed_row(int seed) => Compare(
         seed,
         sales => sales.GroupBy(sale => sale.Shop).Over(
-            new RowWindow<Sale, int>(Best, (rows, _) => [.. rows.Select((_, i) => i == 0 ? -1 : rows[i - 1].Id)])
+            new RowWindow<Sale, int>(Best, (rows, _) => [.. rows.Select((_, i) => GetPreviousId(rows, i))])
             {
                 Preceding = (_, _, distance) => distance == 1,
             },
             (sale, before) => $"{sale.Id} {before}"),
         sales => sales.GroupBy(sale => sale.Shop).Select(shop => shop.Order(Best).ToList())
-            .SelectMany(rows => rows.Select((sale, i) => $"{sale.Id} {(i == 0 ? -1 : rows[i - 1].Id)}")));
+            .SelectMany(rows => rows.Select((sale, i) => $"{sale.Id} {GetPreviousId(rows, i)}")));
 
     [Theory]
     [MemberData(nameof(Seeds))]
@@ -102,6 +102,8 @@ public sealed class KRelationTests
         });
         Assert.Contains(cause, error.Message);
     }
+
+    private static int GetPreviousId(IReadOnlyList<Sale> rows, int index) => index == 0 ? -1 : rows[index - 1].Id;
 
     private static KRelation<Sale> SalesOf(StreamsBuilder builder) => builder.Table<int, Sale>("sales").ToRelation(partitions: 1, (_, sale) => sale);
 

@@ -115,7 +115,16 @@ public sealed class AsyncCallTests
     {
         var calls = 0;
         using var driver = Drive(
-            (_, _) => ++calls < 4 ? throw new IOException("busy") : Task.FromResult("done"),
+            (_, _) =>
+            {
+                calls++;
+                if (calls < 4)
+                {
+                    throw new IOException("busy");
+                }
+
+                return Task.FromResult("done");
+            },
             new AsyncCalls { BackOff = TimeSpan.FromSeconds(1), Retries = 3 });
         driver.Send("in", "a", "1");
         Assert.Equal(1, calls);

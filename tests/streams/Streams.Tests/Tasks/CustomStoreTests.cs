@@ -56,7 +56,18 @@ public sealed class CustomStoreTests
     {
         var first = new EmptyMap();
         var opened = 0;
-        var store = new Materialized<string, string> { OwnStore = _ => opened++ == 0 ? first : throw new IOException("No room.") };
+        IDiskMap OpenOnlyOnce(string name)
+        {
+            opened++;
+            if (opened > 1)
+            {
+                throw new IOException("No room.");
+            }
+
+            return first;
+        }
+
+        var store = new Materialized<string, string> { OwnStore = OpenOnlyOnce };
         var builder = new StreamsBuilder();
         builder.Table<string, string>("in", store: store with { Name = "first" }).ToStream().ToTable(store: store with { Name = "second" });
 

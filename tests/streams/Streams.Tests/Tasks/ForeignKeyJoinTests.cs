@@ -30,8 +30,13 @@ public sealed class ForeignKeyJoinTests
 
                 var isReference = random.Next(2) == 0;
                 var (topic, table, key) = isReference ? ("a", references, $"a{random.Next(2)}") : ("b", names, $"b{random.Next(3)}");
-                // A number behind the foreign key changes the value and not the key.
-                var value = random.Next(4) == 0 ? null : isReference ? $"{NextForeignKey(random)}/{random.Next(2)}" : $"{random.Next(3)}";
+                string? value = null;
+                if (random.Next(4) != 0)
+                {
+                    // A number behind the foreign key changes the value and not the key.
+                    value = isReference ? $"{NextForeignKey(random)}/{random.Next(2)}" : $"{random.Next(3)}";
+                }
+
                 table[key] = value;
                 tasks.Send(topic, null, Encoding.UTF8.GetBytes(key), value is null ? null : Encoding.UTF8.GetBytes(value), sender: -1);
             }

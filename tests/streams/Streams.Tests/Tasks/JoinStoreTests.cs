@@ -21,7 +21,7 @@ public sealed class JoinStoreTests
             i =>
                 (Topic: random.Next(2) == 0 ? "a" : "b", Key: $"k{random.Next(4)}", Value: $"{random.Next(9)}", TimestampMs: 10_000L + (i * 300)))
                     .ToList();
-        // One far behind has all windows closed.
+        // Much later records close all windows.
         inputs.AddRange([("a", "end", "1", 900_000), ("b", "end", "1", 990_000)]);
         using var whole = Run(topology, inputs, null);
         using var first = Run(topology, inputs.Take(100), null);

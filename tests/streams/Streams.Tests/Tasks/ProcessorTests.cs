@@ -147,7 +147,7 @@ public sealed class ProcessorTests
         public override void Process(Record<string, string> record) => Context.Forward(record, record.Value);
     }
 
-    /// <summary>Keeps values, and responds to a request mark with the one of that time.</summary>
+    /// <summary>Stores values, and answers a question mark with the value at that record's time.</summary>
     private sealed class Historian : Processor<string, string, string, string>
     {
         public override void Process(Record<string, string> record)

@@ -1,11 +1,11 @@
 namespace Milena.Streams.Tests.Tasks;
 
-/// <summary>What waits in a step may fail when it goes on at last. Records that come then are not the cause.</summary>
+/// <summary>A buffered record may fail when it is emitted. The record that triggers this is not the cause.</summary>
 public sealed class SkippedRecordTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
-    /// <summary>Each gives the value "bad" on later than it came.</summary>
+    /// <summary>Topologies that buffer a record and emit it later.</summary>
     private static readonly Dictionary<string, Func<StreamsBuilder, KStream<string, string>>> Waiting = new()
     {
         ["closed windows"] = b =>
@@ -31,7 +31,7 @@ public sealed class SkippedRecordTests
     public void One_that_has_waited_takes_no_others_with_it(string waiting)
     {
         var builder = new StreamsBuilder();
-        Waiting[waiting](builder).MapValues(value => value == "bad" ? throw new FormatException("It is bad.") : value).To("out");
+        Waiting[waiting](builder).MapValues(RejectBadValue).To("out");
         var failed = new List<string>();
         using var task = new TestTask(
             builder.Build(), new ErrorHandling(_ => ErrorResponse.Fail, _ => ErrorResponse.Continue, record => failed.Add(record.Error.Message)));
@@ -45,5 +45,15 @@ public sealed class SkippedRecordTests
         task.Run();
         Assert.Equal(["first", "second", "third", "fourth"], task.Sent.Select(record => record.Value));
         Assert.Equal(["It is bad."], failed);
+    }
+
+    private static string RejectBadValue(string value)
+    {
+        if (value == "bad")
+        {
+            throw new FormatException("It is bad.");
+        }
+
+        return value;
     }
 }

@@ -56,7 +56,7 @@ internal sealed class TestTask : IOutput, IDisposable
         else
         {
             ChosenPartitions.Add(partition);
-            Sent.Add((topic, key is null ? null : Encoding.UTF8.GetString(key), value is null ? null : Encoding.UTF8.GetString(value)));
+            Sent.Add((topic, Decode(key), Decode(value)));
         }
     }
 
@@ -71,7 +71,7 @@ internal sealed class TestTask : IOutput, IDisposable
 
     /// <summary>Brings a record to the task, which does not process it yet.</summary>
     public void Add(string topic, string? key, string? value, long timestampMs = 0) =>
-        Add(topic, key is null ? null : Encoding.UTF8.GetBytes(key), value is null ? null : Encoding.UTF8.GetBytes(value), timestampMs, []);
+        Add(topic, Encode(key), Encode(value), timestampMs, []);
 
     /// <summary>Processes all that can be without waiting.</summary>
     public void Run()
@@ -94,9 +94,14 @@ internal sealed class TestTask : IOutput, IDisposable
     private void Add(string topic, byte[]? key, byte[]? value, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         Task.Read(new TopicPartition(topic, 0));
-        var offset = _offsets[topic] = _offsets.GetValueOrDefault(topic, -1) + 1;
+        var offset = _offsets.GetValueOrDefault(topic, -1) + 1;
+        _offsets[topic] = offset;
         Task.Add(new ConsumedRecord<byte[], byte[]>(topic, 0, offset, DateTimeOffset.FromUnixTimeMilliseconds(timestampMs), key, value, headers));
     }
+
+    private static byte[]? Encode(string? text) => text is null ? null : Encoding.UTF8.GetBytes(text);
+
+    private static string? Decode(byte[]? bytes) => bytes is null ? null : Encoding.UTF8.GetString(bytes);
 
     private static byte[]? BytesOf<T>(Maybe<T> value, ISerde<T> serde)
     {

@@ -17,7 +17,11 @@ public sealed class UpstreamTimesTests
         var logs = new Dictionary<TopicPartition, List<long>>();
         List<long> LogOf(string topic, int partition) => logs.GetValueOrDefault(new(topic, partition)) ?? (logs[new(topic, partition)] = []);
         var writers = new List<(string From, string To)> { ("root", "t1"), ("other", $"t{random.Next(1, 4)}"), ("t1", "t2"), ("t2", "t3") };
-        writers.AddRange(random.Next(2) == 0 ? [("t1", "t3")] : []);
+        if (random.Next(2) == 0)
+        {
+            writers.Add(("t1", "t3"));
+        }
+
         var keepsTimes = random.Next(3) > 0;
         var tasks = writers.SelectMany((writer, number) => Enumerable.Range(0, Partitions)
             .Select(partition => new WriterTask($"w{number}", new TopicPartition(writer.From, partition), writer.To, random.Next(1, 20)))).ToList();
@@ -44,8 +48,15 @@ public sealed class UpstreamTimesTests
                 task.Done++;
             }
 
-            task.Committed = random.Next(3) == 0 ? task.Done : task.Committed;
-            reportedMs = random.Next(5) == 0 ? Report() : reportedMs;
+            if (random.Next(3) == 0)
+            {
+                task.Committed = task.Done;
+            }
+
+            if (random.Next(5) == 0)
+            {
+                reportedMs = Report();
+            }
         }
 
         Assert.InRange(Report(), latestMs, long.MaxValue);

@@ -15,11 +15,7 @@ public sealed class DiskWindowTests : IDisposable
 
     /// <summary>Those with windows, sessions or joins of streams.</summary>
     public static TheoryData<string> Names =>
-        [
-            .. Topologies.All.Keys.Concat(JoinTopologies.All.Keys).Where(
-                name => TaskRun.Build(name) is var topology && topology.Stores.Values.Any(store => store.Retention is not null)
-                    && Subtopology.Of(topology).Count == 1)
-        ];
+        [.. Topologies.All.Keys.Concat(JoinTopologies.All.Keys).Where(IsSingleTaskWithWindows)];
 
     [Theory]
     [InlineData(1, false)]
@@ -164,6 +160,12 @@ public sealed class DiskWindowTests : IDisposable
     }
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
+
+    private static bool IsSingleTaskWithWindows(string name)
+    {
+        var topology = TaskRun.Build(name);
+        return topology.Stores.Values.Any(store => store.Retention is not null) && Subtopology.Of(topology).Count == 1;
+    }
 
     private static List<string> All(WindowEntries windows, long from, long to)
     {
