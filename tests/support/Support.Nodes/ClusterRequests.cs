@@ -39,7 +39,7 @@ public static class ClusterRequests
             () => $"a controller decides on the topic {topic.Name}");
         if (result.ErrorCode == ErrorCode.TopicAlreadyExists && attempts > 1)
         {
-            // A controller that lost its place meanwhile had made it after all.
+            // An earlier attempt created it, although that controller lost its leadership before it responded.
             result.ErrorCode = ErrorCode.None;
         }
 
@@ -168,14 +168,20 @@ public static class ClusterRequests
     public static IReadOnlyDictionary<int, Guid> VotersSeenBy(this InProcessCluster cluster, int askedAt)
     {
         Dictionary<int, Guid> voters = [];
-        Wait.Until(
-            () => (voters = cluster.Ask<DescribeQuorumResponse>(askedAt, ApiKey.DescribeQuorum, 2, new DescribeQuorumRequest
+        Wait.Until(TryReadVoters, () => "the metadata quorum has a leader");
+        return voters;
+
+        bool TryReadVoters()
+        {
+            var request = new DescribeQuorumRequest
             {
                 Topics = [new() { TopicName = TopicNames.ClusterMetadata, Partitions = [new() { PartitionIndex = 0 }] }],
-            }).Topics.SelectMany(topic => topic.Partitions[0].CurrentVoters)
-                .ToDictionary(voter => voter.ReplicaId, voter => voter.ReplicaDirectoryId)).Count > 0,
-            () => "the metadata quorum has a leader");
-        return voters;
+            };
+            var response = cluster.Ask<DescribeQuorumResponse>(askedAt, ApiKey.DescribeQuorum, 2, request);
+            voters = response.Topics.SelectMany(topic => topic.Partitions[0].CurrentVoters)
+                .ToDictionary(voter => voter.ReplicaId, voter => voter.ReplicaDirectoryId);
+            return voters.Count > 0;
+        }
     }
 
     /// <param name="id">The voter.</param>

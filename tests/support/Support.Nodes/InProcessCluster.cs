@@ -92,7 +92,13 @@ public sealed class InProcessCluster : IAsyncDisposable
     {
         lock (_clusterPorts)
         {
-            return _clusterPorts.TryGetValue(id, out var port) ? port : _clusterPorts[id] = FreePorts.InARow(2);
+            if (!_clusterPorts.TryGetValue(id, out var port))
+            {
+                port = FreePorts.InARow(2);
+                _clusterPorts[id] = port;
+            }
+
+            return port;
         }
     }
 
@@ -225,8 +231,14 @@ public sealed class InProcessCluster : IAsyncDisposable
         where TResponse : class, IResponseMessage
     {
         TResponse? response = null;
-        Wait.Until(() => !LacksController(response = RequestOnce<TResponse>(id, key, version, request)), () => $"a controller decides on {key}");
+        Wait.Until(TryReachController, () => $"a controller decides on {key}");
         return response!;
+
+        bool TryReachController()
+        {
+            response = RequestOnce<TResponse>(id, key, version, request);
+            return !LacksController(response);
+        }
     }
 
     /// <summary>As <see cref="Ask"/>, with the first response, whatever it is.</summary>
@@ -265,17 +277,24 @@ public sealed class InProcessCluster : IAsyncDisposable
         _ => Enumerable.Empty<ErrorCode>(),
     }).Contains(ErrorCode.NotController);
 
-    private NodeConfiguration Configure(int id, string? folder, int? clusterPort, string? join, string[] more) => NodeConfiguration.Load(
-        CommandLine.Parse(Modules,
+    private NodeConfiguration Configure(int id, string? folder, int? clusterPort, string? join, string[] more)
+    {
+        string[] listener = Sets(more, "listeners=") ? [] : ["--listen", "127.0.0.1:0"];
+        string[] timeouts = Sets(more, SessionTimeout) ? [] : LongTimeouts;
+        var disabledHttpPorts = Modules.SelectMany(module => module.Ports)
+            .Where(port => port.IsHttp)
+            .SelectMany(port => new[] { port.Option, ServiceAddress.None });
+        string[] arguments =
         [
             "start", "--node-id", $"{id}", "--data", Path.Combine(_folder.FullName, folder ?? $"{id}"),
-            .. Sets(more, "listeners=") ? [] : new[] { "--listen", "127.0.0.1:0" },
+            .. listener,
             "--cluster-listen", $"127.0.0.1:{clusterPort ?? ClusterPortOf(id)}", "--join", join ?? Join,
-            .. Modules.SelectMany(module => module.Ports).Where(port => port.IsHttp).SelectMany(port => new[] { port.Option, ServiceAddress.None }),
-            .. Sets(more, SessionTimeout) ? [] : LongTimeouts,
+            .. disabledHttpPorts,
+            .. timeouts,
             .. more,
-        ]),
-        []);
+        ];
+        return NodeConfiguration.Load(CommandLine.Parse(Modules, arguments), []);
+    }
 
     private static bool Sets(string[] arguments, string prefix) =>
         Array.Exists(arguments, argument => argument.StartsWith(prefix, StringComparison.Ordinal));

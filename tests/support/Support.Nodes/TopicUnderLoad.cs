@@ -50,7 +50,7 @@ public sealed class TopicUnderLoad : IAsyncDisposable
         var found = new HashSet<long>();
         for (var partition = 0; partition < _partitions; partition++)
         {
-            // A leader that has just taken over may not have heard of all that is committed. What it acknowledges now, it tells with all before it.
+            // A new leader's high watermark may lag. Once it acknowledges a record, it serves all earlier ones too.
             await Wait.UntilAsync(() => TryProduce(askedAt, partition, _uncounted), () => $"{_topic}-{partition} takes a last record");
             await Wait.UntilAsync(() => TryRead(askedAt, partition, found), () => $"{_topic}-{partition} is read to its end");
         }
@@ -100,7 +100,8 @@ public sealed class TopicUnderLoad : IAsyncDisposable
     {
         for (long offset = 0; ;)
         {
-            if (_cluster.DescribeAll(askedAt, _topic)[partition].LeaderId is not (> 0 and var leader))
+            var leader = _cluster.DescribeAll(askedAt, _topic)[partition].LeaderId;
+            if (leader <= 0)
             {
                 return false;
             }

@@ -15,7 +15,7 @@ public static class Checkout
 
     public static string PathOf(params string[] parts) => Path.Combine([Root, .. parts]);
 
-    /// <summary>The folders of all projects below <c>src</c> or <c>tests</c>, on whichever floor they lie.</summary>
+    /// <summary>The folders of all projects below <c>src</c> or <c>tests</c>, in any layer.</summary>
     /// <remarks>The samples are left out: they are built from packages, and are not part of the solution.</remarks>
     public static IEnumerable<string> ProjectsIn(string top) => ProjectsBelow(PathOf(top));
 

@@ -121,7 +121,8 @@ public sealed class FaultyDisk(DiskRules rules) : IDisk
             if (!_folders.Contains(Path.GetDirectoryName(path)!)) throw new DirectoryNotFoundException(path);
             rules.CheckName(path);
             ThrowIfOpen(path);
-            _files.Add(path, file = new FaultyFile(path));
+            file = new FaultyFile(path);
+            _files.Add(path, file);
             Named(() => _files.Remove(path));
             return HandleOf(file);
         }

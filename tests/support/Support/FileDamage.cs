@@ -3,32 +3,46 @@ namespace Milena.Support;
 /// <summary>What failing disks do to files.</summary>
 public static class FileDamage
 {
+    // The kinds of damage. Any other kind flips a bit anywhere in the file.
+    private const int Delete = 0;
+    private const int FlipHeaderBit = 1;
+    private const int Truncate = 2;
+    private const int ZeroBlock = 3;
+
     /// <summary>Flips a bit, zeroes a block, cuts the file or deletes it.</summary>
     /// <returns>What was done, for the message of a failure.</returns>
     public static string Apply(FaultyDisk disk, string path, Random random)
     {
         var bytes = disk.Content(path);
-        var kind = bytes.Length == 0 ? 0 : random.Next(6);
-        if (kind == 0)
+        var kind = bytes.Length == 0 ? Delete : random.Next(6);
+        if (kind == Delete)
         {
             disk.DeleteFile(path);
             return $"deleted {path}";
         }
 
         // The first bytes of a batch are outside its CRC, and so deserve more than their share.
-        var at = kind == 1 ? random.Next(Math.Min(17, bytes.Length)) : random.Next(bytes.Length);
+        var at = kind == FlipHeaderBit ? random.Next(Math.Min(17, bytes.Length)) : random.Next(bytes.Length);
         using var file = disk.Open(path, Storage.FileOpenMode.Existing);
-        if (kind == 2)
+        string action;
+        switch (kind)
         {
-            at = random.Next(3) == 0 ? 0 : at;
-            file.SetLength(at);
-        }
-        else
-        {
-            file.Write(at, kind == 3 ? new byte[Math.Min(512, bytes.Length - at)] : [(byte)(bytes[at] ^ (1 << random.Next(8)))]);
+            case Truncate:
+                at = random.Next(3) == 0 ? 0 : at;
+                file.SetLength(at);
+                action = "cut";
+                break;
+            case ZeroBlock:
+                file.Write(at, new byte[Math.Min(512, bytes.Length - at)]);
+                action = "zeroed";
+                break;
+            default:
+                file.Write(at, [(byte)(bytes[at] ^ (1 << random.Next(8)))]);
+                action = "flipped";
+                break;
         }
 
         file.Sync();
-        return $"{(kind == 2 ? "cut" : kind == 3 ? "zeroed" : "flipped")} {path} at {at} of {bytes.Length}";
+        return $"{action} {path} at {at} of {bytes.Length}";
     }
 }

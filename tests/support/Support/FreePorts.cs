@@ -10,7 +10,7 @@ namespace Milena.Support;
 public static class FreePorts
 {
     /// <summary>
-    /// Below those that systems give out by themselves, so that few others come upon them, and below those of <c>Milena.Testing</c>.
+    /// Below the ephemeral port range, so that conflicts are rare, and below the ports of <c>Milena.Testing</c>.
     /// </summary>
     private const int Lowest = 10_000;
     private const int Highest = 21_000;

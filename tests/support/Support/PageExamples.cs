@@ -12,8 +12,12 @@ public static partial class PageExamples
         var code = Unindented(File.ReadAllText(file));
         var examples = Example().Matches(File.ReadAllText(Checkout.PathOf($"docs/{guide}.md")).ReplaceLineEndings("\n"))
             .Select(match => match.Groups[1].Value).ToList();
-        return examples.Count == 0 ? [$"The guide {guide} has no example."] : [.. examples.Where(example =>
-            !code.Contains(Unindented(example), StringComparison.Ordinal))];
+        if (examples.Count == 0)
+        {
+            return [$"The guide {guide} has no example."];
+        }
+
+        return [.. examples.Where(example => !code.Contains(Unindented(example), StringComparison.Ordinal))];
     }
 
     private static string Unindented(string code) => string.Join('\n', code.ReplaceLineEndings("\n").Split('\n').Select(line => line.Trim()).Where(line => line.Length > 0));

@@ -8,9 +8,7 @@ namespace Milena.Support;
 public static class Wait
 {
     /// <summary>How long any wait may take. It only ends a test that has failed, so it is generous enough for an overloaded machine.</summary>
-    public static TimeSpan Timeout { get; } = int.TryParse(Environment.GetEnvironmentVariable("WAIT_SECONDS"), out var seconds)
-        ? TimeSpan.FromSeconds(seconds)
-        : TimeSpan.FromMinutes(TestProfile.IsNightly ? 10 : 3);
+    public static TimeSpan Timeout { get; } = ReadTimeout();
 
     /// <summary>A token that is cancelled after <see cref="Timeout"/>.</summary>
     public static CancellationToken Token() => new CancellationTokenSource(Timeout).Token;
@@ -19,7 +17,12 @@ public static class Wait
     public static async Task InTime(this Task task, [CallerArgumentExpression(nameof(task))] string? what = null)
     {
         await task.WaitAsync(Timeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        await (task.IsCompleted ? task : throw TimedOut(what));
+        if (!task.IsCompleted)
+        {
+            throw TimedOut(what);
+        }
+
+        await task;
     }
 
     /// <inheritdoc cref="InTime(Task, string?)"/>
@@ -138,6 +141,16 @@ public static class Wait
         }
 
         return true;
+    }
+
+    private static TimeSpan ReadTimeout()
+    {
+        if (int.TryParse(Environment.GetEnvironmentVariable("WAIT_SECONDS"), out var seconds))
+        {
+            return TimeSpan.FromSeconds(seconds);
+        }
+
+        return TimeSpan.FromMinutes(TestProfile.IsNightly ? 10 : 3);
     }
 
     /// <summary>A long wait asks less often, and leaves the CPU to what it waits for.</summary>

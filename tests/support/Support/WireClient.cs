@@ -15,7 +15,8 @@ public sealed class WireClient : IDisposable
     private int _correlation;
 
     /// <param name="timeout">
-    /// How long to wait for a connection or a response before an <see cref="IOException"/>; two minutes by default.
+    /// How long to wait for a connection or a response before an <see cref="IOException"/>;
+    /// <see cref="Wait.Timeout"/> by default.
     /// </param>
     public WireClient(string host, int port, TimeSpan? timeout = null)
     {

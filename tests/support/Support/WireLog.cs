@@ -84,10 +84,10 @@ public sealed class WireLog(string servers, string topic)
     {
         var result = default(T);
         var last = "no broker responds";
-        Wait.Until(() => servers.Split(',').Any(Results), () => $"a leader of {topic}; {last}");
+        Wait.Until(() => servers.Split(',').Any(TryRequest), () => $"a leader of {topic}; {last}");
         return result!;
 
-        bool Results(string server)
+        bool TryRequest(string server)
         {
             try
             {
