@@ -40,7 +40,7 @@ internal static class AuditedNames
     }
 
     private static IEnumerable<string> FormatAclCreations(CreateAclsRequest request) =>
-        request.Creations.Select(creation => Rule(
+        request.Creations.Select(creation => FormatAcl(
             creation.PermissionType,
             creation.Principal,
             creation.Operation,
@@ -50,7 +50,7 @@ internal static class AuditedNames
             creation.Host));
 
     private static IEnumerable<string> FormatAclFilters(DeleteAclsRequest request) =>
-        request.Filters.Select(filter => Rule(
+        request.Filters.Select(filter => FormatAcl(
             filter.PermissionType,
             filter.PrincipalFilter,
             filter.Operation,
@@ -65,13 +65,13 @@ internal static class AuditedNames
         return topics.Prepend($"{(Wire.MirrorAction)request.Action} mirror '{request.Mirror}'");
     }
 
-    private static string Rule(sbyte permission, string? principal, sbyte operation, sbyte pattern, sbyte type, string? name, string? host)
+    private static string FormatAcl(sbyte permission, string? principal, sbyte operation, sbyte pattern, sbyte type, string? name, string? host)
     {
         var resourceName = name is null ? "Any" : $"'{name}'";
-        return $"{Word((RulePermission)permission)} {principal ?? "Any"} {Word((Operation)operation)} "
-            + $"on {Word((RulePattern)pattern)} {Word((ResourceType)type)} {resourceName} from {host ?? "Any"}";
+        return $"{FormatEnum((RulePermission)permission)} {principal ?? "Any"} {FormatEnum((Operation)operation)} "
+            + $"on {FormatEnum((RulePattern)pattern)} {FormatEnum((ResourceType)type)} {resourceName} from {host ?? "Any"}";
     }
 
-    private static string Word<T>(T value)
+    private static string FormatEnum<T>(T value)
         where T : struct, Enum => Convert.ToSByte(value, null) == Any ? "Any" : value.ToString();
 }

@@ -10,13 +10,13 @@ internal static class ReadOnlyTopics
     /// <summary>No client retries it, and none takes it for a reason to end the producer.</summary>
     public const ErrorCode Error = ErrorCode.PolicyViolation;
 
-    public static bool Rejects(MetadataImage image, string topic) => image.FindTopic(topic) is { } found && Reason(image, found.Id) is not null;
+    public static bool RejectsWrites(MetadataImage image, string topic) => image.FindTopic(topic) is { } found && FindRejectionReason(image, found.Id) is not null;
 
     /// <returns>
     /// Null if the write may go on to the replica. That includes a topic that is being sealed: the cutover may be
     /// complete on other nodes already. Until it is complete here, the replica responds with a retriable error.
     /// </returns>
-    public static string? Reason(MetadataImage image, Guid topicId)
+    public static string? FindRejectionReason(MetadataImage image, Guid topicId)
     {
         if (image.Mirrors.Find(topicId) is not { IsReadOnly: true } mirrored || mirrored.State == MirrorState.Sealing)
         {
@@ -43,7 +43,7 @@ internal static class ReadOnlyTopics
 
     /// <summary>Whether a consumer whose offset is beyond the end of a log waits, instead of getting OFFSET_OUT_OF_RANGE.</summary>
     /// <param name="checksEpochs">Whether the consumer checks its offset under each new leader epoch. It then learns the end after a forced cutover.</param>
-    public static bool LetsWait(MetadataImage image, Guid topicId, bool checksEpochs)
+    public static bool CanWaitBeyondLogEnd(MetadataImage image, Guid topicId, bool checksEpochs)
     {
         if (checksEpochs)
         {

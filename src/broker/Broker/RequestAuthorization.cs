@@ -9,12 +9,12 @@ namespace Milena.Broker;
 /// <summary>What the client that sent a request may do, in Kafka's error codes.</summary>
 public static class RequestAuthorization
 {
-    private static readonly Operation[] OnGroups =
+    private static readonly Operation[] GroupOperations =
         [Operation.Read, Operation.Delete, Operation.Describe, Operation.DescribeConfigs, Operation.AlterConfigs];
 
-    private static readonly Operation[] OnTopics = [.. OnGroups, Operation.Write, Operation.Create, Operation.Alter];
+    private static readonly Operation[] TopicOperations = [.. GroupOperations, Operation.Write, Operation.Create, Operation.Alter];
 
-    private static readonly Operation[] OnCluster =
+    private static readonly Operation[] ClusterOperations =
     [
         Operation.Create, Operation.Alter, Operation.Describe, Operation.ClusterAction, Operation.DescribeConfigs, Operation.AlterConfigs,
         Operation.IdempotentWrite,
@@ -77,7 +77,7 @@ public static class RequestAuthorization
 
     /// <returns>None, or the authorization error for that type of resource.</returns>
     public static ErrorCode Check(this RequestContext context, Operation operation, Resource resource) =>
-        context.Allows(operation, resource) ? ErrorCode.None : ErrorFor(resource.Type);
+        context.Allows(operation, resource) ? ErrorCode.None : GetAuthorizationError(resource.Type);
 
     /// <summary>Removes the items from a list for which the client lacks the permission.</summary>
     /// <param name="elsewhere">As in <see cref="Allows"/>.</param>
@@ -105,9 +105,9 @@ public static class RequestAuthorization
     {
         var operations = resource.Type switch
         {
-            ResourceType.Topic => OnTopics,
-            ResourceType.Group => OnGroups,
-            _ => OnCluster,
+            ResourceType.Topic => TopicOperations,
+            ResourceType.Group => GroupOperations,
+            _ => ClusterOperations,
         };
         var allowed = 0;
         foreach (var operation in operations)
@@ -134,7 +134,7 @@ public static class RequestAuthorization
         _ => "Cluster authorization failed.",
     };
 
-    private static ErrorCode ErrorFor(ResourceType type) => type switch
+    private static ErrorCode GetAuthorizationError(ResourceType type) => type switch
     {
         ResourceType.Topic => ErrorCode.TopicAuthorizationFailed,
         ResourceType.Group => ErrorCode.GroupAuthorizationFailed,

@@ -48,7 +48,7 @@ public sealed class RequestDispatcher : IRequestDispatcher
 
     public bool Serves(short apiKey, short apiVersion)
     {
-        if (HandlerOf(apiKey) is not { } handler)
+        if (FindHandler(apiKey) is not { } handler)
         {
             return false;
         }
@@ -69,7 +69,7 @@ public sealed class RequestDispatcher : IRequestDispatcher
 
     public ValueTask<IResponseMessage?> DispatchAsync(RequestContext context, IRequestMessage request)
     {
-        var handler = HandlerOf(context.ApiKey)!;
+        var handler = FindHandler(context.ApiKey)!;
         context.Authorizer = _authorizer;
         context.Audit = _audit;
         context.ServiceRefused = _serviceRejected;
@@ -108,5 +108,5 @@ public sealed class RequestDispatcher : IRequestDispatcher
         return api with { MinVersion = handler.Versions.Min, MaxVersion = handler.Versions.Max };
     }
 
-    private IApiHandler? HandlerOf(short apiKey) => apiKey >= 0 && apiKey < _handlers.Length ? _handlers[apiKey] : null;
+    private IApiHandler? FindHandler(short apiKey) => apiKey >= 0 && apiKey < _handlers.Length ? _handlers[apiKey] : null;
 }

@@ -30,7 +30,7 @@ public sealed class RequestQuotas(ClientQuotas quotas)
     public async ValueTask<IResponseMessage?> HandleAsync(IApiHandler handler, RequestContext context, IRequestMessage request)
     {
         // Before login all clients are the same user, so a client that used up that quota would keep the others from logging in.
-        if (context.Connection.Login is { IsDone: false } || IsOfBroker(handler, request))
+        if (context.Connection.Login is { IsDone: false } || IsFromBroker(handler, request))
         {
             return await handler.HandleAsync(context, request);
         }
@@ -42,12 +42,12 @@ public sealed class RequestQuotas(ClientQuotas quotas)
         var pendingResponse = handler.HandleAsync(context, request);
         var handlerTime = Stopwatch.GetElapsedTime(startedAt);
         var response = await pendingResponse;
-        pause = Longer(pause, ChargeRequestTime(context, handlerTime));
-        pause = Longer(pause, ChargeConsumer(context, response));
+        pause = Max(pause, ChargeRequestTime(context, handlerTime));
+        pause = Max(pause, ChargeConsumer(context, response));
         if (response is IThrottledResponse throttled)
         {
             // The handler may have applied a quota of its own.
-            pause = Longer(pause, TimeSpan.FromMilliseconds(throttled.ThrottleTimeMs));
+            pause = Max(pause, TimeSpan.FromMilliseconds(throttled.ThrottleTimeMs));
             throttled.ThrottleTimeMs = (int)Math.Ceiling(pause.TotalMilliseconds);
         }
 
@@ -58,7 +58,7 @@ public sealed class RequestQuotas(ClientQuotas quotas)
 
     private TimeSpan ChargeProducer(RequestContext context, IRequestMessage request)
     {
-        var recordBytes = BytesOf(request);
+        var recordBytes = CountProducedBytes(request);
         if (recordBytes == 0)
         {
             return TimeSpan.Zero;
@@ -77,7 +77,7 @@ public sealed class RequestQuotas(ClientQuotas quotas)
     /// <summary>A response without records has a pause too, if the quota is what has left it empty.</summary>
     private TimeSpan ChargeConsumer(RequestContext context, IResponseMessage? response)
     {
-        if (BytesOf(response) is not { } bytes)
+        if (CountFetchedBytes(response) is not { } bytes)
         {
             return TimeSpan.Zero;
         }
@@ -92,19 +92,19 @@ public sealed class RequestQuotas(ClientQuotas quotas)
         return pause + jitter;
     }
 
-    internal static bool IsOfFollower(FetchRequest fetch) => fetch.ReplicaId > NoFollower || fetch.ReplicaState.ReplicaId > NoFollower;
+    internal static bool IsFromFollower(FetchRequest fetch) => fetch.ReplicaId > NoFollower || fetch.ReplicaState.ReplicaId > NoFollower;
 
-    private static TimeSpan Longer(TimeSpan first, TimeSpan second) => first > second ? first : second;
+    private static TimeSpan Max(TimeSpan first, TimeSpan second) => first > second ? first : second;
 
-    private static bool IsOfBroker(IApiHandler handler, IRequestMessage request) => request switch
+    private static bool IsFromBroker(IApiHandler handler, IRequestMessage request) => request switch
     {
-        FetchRequest fetch => IsOfFollower(fetch),
+        FetchRequest fetch => IsFromFollower(fetch),
         OffsetForLeaderEpochRequest epochs => epochs.ReplicaId > NoFollower,
         AddPartitionsToTxnRequest add => add.Transactions.Count > 0,
         _ => handler is IGuardedApiHandler && handler.Permissions[0].Operation == Operation.ClusterAction,
     };
 
-    private static long BytesOf(IRequestMessage request) => request switch
+    private static long CountProducedBytes(IRequestMessage request) => request switch
     {
         ProduceRequest produce => produce.TopicData.Sum(topic => topic.PartitionData.Sum(partition => (long)partition.Records.Length)),
         AppendToKeysRequest appends => appends.Appends.Sum(append => (long)append.Records.Length),
@@ -112,7 +112,7 @@ public sealed class RequestQuotas(ClientQuotas quotas)
         _ => 0,
     };
 
-    private static long? BytesOf(IResponseMessage? response) => response switch
+    private static long? CountFetchedBytes(IResponseMessage? response) => response switch
     {
         FetchResponse fetched => fetched.Responses.Sum(topic => topic.Partitions.Sum(partition => (long)partition.Records.Length)),
         ReadKeyResponse read => read.Records.Sum(record => (long)record.Value.Length + record.Headers.Length),

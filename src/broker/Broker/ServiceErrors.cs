@@ -11,7 +11,7 @@ namespace Milena.Broker;
 public sealed partial class ServiceErrors(ILogger logger)
 {
     /// <summary>Bounds the table, because the clients of the REST proxy choose the resources that it asks for.</summary>
-    private const int MaxKnown = 1000;
+    private const int MaxTrackedRejections = 1000;
 
     private readonly ConcurrentDictionary<(Principal, Operation, Resource), int> _counts = new();
 
@@ -19,7 +19,7 @@ public sealed partial class ServiceErrors(ILogger logger)
     internal bool TryReport(Principal principal, Operation operation, Resource resource)
     {
         var key = (principal, operation, resource);
-        if (_counts.Count >= MaxKnown && !_counts.ContainsKey(key))
+        if (_counts.Count >= MaxTrackedRejections && !_counts.ContainsKey(key))
         {
             // The table is full: do not log the rejection, but let the audit record it.
             return true;

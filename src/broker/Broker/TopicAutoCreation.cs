@@ -12,7 +12,7 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>The last rejection that was logged: clients ask again many times a second.</summary>
-    private string? _error;
+    private string? _lastLoggedError;
 
     /// <summary>Whether the broker makes a topic that a client names (<c>auto.create.topics.enable</c>). Internal topics are always made.</summary>
     public bool Enabled => broker.Settings.GetBool("auto.create.topics.enable");
@@ -20,7 +20,7 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
     /// <returns>For each name None when it exists now, else why it cannot be made.</returns>
     public async Task<IReadOnlyDictionary<string, ErrorCode>> CreateAsync(IEnumerable<string> names)
     {
-        var request = new CreateTopicsRequest { Topics = [.. names.Distinct().Select(Describe)], TimeoutMs = (int)Timeout.TotalMilliseconds };
+        var request = new CreateTopicsRequest { Topics = [.. names.Distinct().Select(DefineTopic)], TimeoutMs = (int)Timeout.TotalMilliseconds };
         try
         {
             var response = await broker.Controller.RequestAsync<CreateTopicsResponse>(request, Timeout);
@@ -49,7 +49,7 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
             return;
         }
 
-        var previousError = Interlocked.Exchange(ref _error, topic.ErrorMessage);
+        var previousError = Interlocked.Exchange(ref _lastLoggedError, topic.ErrorMessage);
         if (previousError != topic.ErrorMessage)
         {
             NotMade(broker.Logs.CreateLogger<TopicAutoCreation>(), topic.Name, topic.ErrorMessage);
@@ -59,20 +59,20 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
     [LoggerMessage(Level = LogLevel.Warning, Message = "The internal topic {Topic} cannot be made, and clients that need it wait: {Reason}")]
     private static partial void NotMade(ILogger logger, string topic, string? reason);
 
-    private CreateTopicsRequest.CreatableTopic Describe(string name) => name switch
+    private CreateTopicsRequest.CreatableTopic DefineTopic(string name) => name switch
     {
-        TopicNames.ConsumerOffsets => Internal(
+        TopicNames.ConsumerOffsets => DefineInternalTopic(
             name,
             ("offsets.topic.num.partitions", "offsets.topic.replication.factor", "offsets.topic.segment.bytes"),
             ("cleanup.policy", "compact"),
             ("compression.type", "producer")),
-        TopicNames.TransactionState => Internal(
+        TopicNames.TransactionState => DefineInternalTopic(
             name,
             ("transaction.state.log.num.partitions", "transaction.state.log.replication.factor", "transaction.state.log.segment.bytes"),
             ("cleanup.policy", "compact"),
             ("compression.type", "uncompressed"),
             ("unclean.leader.election.enable", "false")),
-        TopicNames.ShareGroupState => Internal(
+        TopicNames.ShareGroupState => DefineInternalTopic(
             name,
             ("share.coordinator.state.topic.num.partitions", "share.coordinator.state.topic.replication.factor",
                 "share.coordinator.state.topic.segment.bytes"),
@@ -84,14 +84,14 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
     };
 
     /// <param name="sizeSettings">The settings that say how large the topic is to be.</param>
-    private CreateTopicsRequest.CreatableTopic Internal(
+    private CreateTopicsRequest.CreatableTopic DefineInternalTopic(
         string name, (string Partitions, string Replicas, string SegmentBytes) sizeSettings, params (string Name, string Value)[] configs)
     {
         var topic = new CreateTopicsRequest.CreatableTopic
         {
             Name = name,
             NumPartitions = broker.Settings.GetInt(sizeSettings.Partitions),
-            ReplicationFactor = InternalReplicationFactor(sizeSettings.Replicas),
+            ReplicationFactor = GetInternalReplicationFactor(sizeSettings.Replicas),
             Configs =
             [
                 new() { Name = "segment.bytes", Value = broker.Settings.GetString(sizeSettings.SegmentBytes) },
@@ -111,7 +111,7 @@ public sealed partial class TopicAutoCreation(BrokerContext broker)
     /// The configured replication factor, limited to the available brokers: a single node must be able to store offsets. The factor is raised when
     /// brokers are added.
     /// </summary>
-    private short InternalReplicationFactor(string setting)
+    private short GetInternalReplicationFactor(string setting)
     {
         var availableBrokers = broker.Image.Brokers.Values
             .Count(registration => PartitionAssignment.AcceptsReplicas(broker.Image, registration));

@@ -20,7 +20,7 @@ public sealed class TopicDescriber(MetadataImage image, string listenerName)
             var partition = topic.Partitions[index];
             response.Partitions.Add(new()
             {
-                ErrorCode = LeaderError(partition, version),
+                ErrorCode = GetLeaderError(partition, version),
                 PartitionIndex = index,
                 LeaderId = IsReachable(partition.Leader) ? partition.Leader : PartitionRegistration.NoLeader,
                 LeaderEpoch = partition.LeaderEpoch,
@@ -35,7 +35,7 @@ public sealed class TopicDescriber(MetadataImage image, string listenerName)
 
     public DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponsePartition Describe(PartitionRegistration partition, int index) => new()
     {
-        ErrorCode = LeaderError(partition, version: short.MaxValue),
+        ErrorCode = GetLeaderError(partition, version: short.MaxValue),
         PartitionIndex = index,
         LeaderId = IsReachable(partition.Leader) ? partition.Leader : PartitionRegistration.NoLeader,
         LeaderEpoch = partition.LeaderEpoch,
@@ -48,7 +48,7 @@ public sealed class TopicDescriber(MetadataImage image, string listenerName)
 
     // Name a leader even before its replica has taken over: the other brokers already name it, and a client that finds no leader waits before it asks
     // again.
-    private ErrorCode LeaderError(PartitionRegistration partition, short version)
+    private ErrorCode GetLeaderError(PartitionRegistration partition, short version)
     {
         if (IsReachable(partition.Leader))
         {

@@ -200,7 +200,7 @@ public sealed class MilenaNode : IAsyncDisposable
             await _services.StartAsync(cancellation.Token);
             _hasStarted = true;
         }
-        catch (Exception e) when (HasEndedBefore(e) && !stopping.IsCancellationRequested)
+        catch (Exception e) when (IsCausedByNodeExit(e) && !stopping.IsCancellationRequested)
         {
             // The caller learns the reason from Ended.
         }
@@ -209,7 +209,7 @@ public sealed class MilenaNode : IAsyncDisposable
     }
 
     /// <summary>Whether a service failed to start because the node had to end, rather than causing that end.</summary>
-    private bool HasEndedBefore(Exception failure)
+    private bool IsCausedByNodeExit(Exception failure)
     {
         if (!Ended.IsCompletedSuccessfully)
         {

@@ -26,14 +26,14 @@ internal sealed class NodeTerminator
     public CancellationToken Token => _cancellation.Token;
 
     /// <summary>The process has to end with a failure.</summary>
-    public void Fail(string reason) => End(new NodeExit(reason, StartAgain: false));
+    public void Fail(string reason) => SignalExit(new NodeExit(reason, StartAgain: false));
 
     /// <summary>Like <see cref="Fail(string)"/>, unless the cause is a shortage: the node then starts again when that is over.</summary>
     public void Fail(string reason, Exception cause)
     {
         if (cause.IsShortage())
         {
-            End(new NodeExit($"A shortage keeps it from writing its files: {cause.Message}", StartAgain: true) { IsShortage = true });
+            SignalExit(new NodeExit($"A shortage keeps it from writing its files: {cause.Message}", StartAgain: true) { IsShortage = true });
         }
         else
         {
@@ -42,12 +42,12 @@ internal sealed class NodeTerminator
     }
 
     /// <summary>The process has to end, and would end again until its configuration is changed.</summary>
-    public void Reject(string reason) => End(new NodeExit(reason, StartAgain: false, IsMisconfigured: true));
+    public void Reject(string reason) => SignalExit(new NodeExit(reason, StartAgain: false, IsMisconfigured: true));
 
     /// <summary>The node must restart within its process, because the cluster has continued without it.</summary>
-    public void StartAgain(string reason) => End(new NodeExit(reason, StartAgain: true));
+    public void StartAgain(string reason) => SignalExit(new NodeExit(reason, StartAgain: true));
 
-    private void End(NodeExit exit)
+    private void SignalExit(NodeExit exit)
     {
         if (_ended.TrySetResult(exit))
         {

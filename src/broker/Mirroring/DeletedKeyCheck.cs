@@ -22,7 +22,7 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
     private const uint PassGrowthFactor = 4;
 
     /// <summary>A result holds this many times as long as the check took, so that checks take a small part of the time.</summary>
-    private const int TrustPerCheck = 10;
+    private const int ResultLifetimeFactor = 10;
 
     private const int MaxEmptyResponses = 20;
 
@@ -32,23 +32,23 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
 
     private readonly SourceConnection _connection = new(source, cluster, partition.Leader.Broker, ConnectionUse.ExtraFetching);
     private readonly Log _log = partition.Replica.Log;
-    private readonly long _end = partition.Replica.Log.LogEndOffset;
+    private readonly long _localEndOffset = partition.Replica.Log.LogEndOffset;
 
     /// <summary>The hashes of the keys whose value here was not seen at the source yet, with offset and hash of that value.</summary>
-    private readonly Dictionary<ulong, (long Offset, ulong Value)> _keys = [];
+    private readonly Dictionary<ulong, (long Offset, ulong Value)> _unmatchedKeys = [];
 
     /// <summary>The transactions that are open here, by producer id.</summary>
-    private readonly Dictionary<long, ProducerDescription> _open =
+    private readonly Dictionary<long, ProducerDescription> _openTransactions =
         partition.Replica.Log.DescribeProducers().Where(producer => producer.TransactionFirstOffset >= 0)
             .ToDictionary(producer => producer.ProducerId);
 
     /// <summary>By producer id, whether the source continues or ends the open transaction; absent while unknown.</summary>
-    private readonly Dictionary<long, bool> _isContinued = [];
+    private readonly Dictionary<long, bool> _isContinuedAtSource = [];
 
     /// <summary>The source's last batch that begins below the local log end offset.</summary>
     /// <remarks>If the source has lost records and written others at their offsets, this batch shows it.</remarks>
-    private byte[]? _lastBatch;
-    private long _sourceStart;
+    private byte[]? _lastSourceBatch;
+    private long _sourceStartOffset;
 
     /// <summary>Gives the partition back to its source, to be followed or stopped. After an exception the caller must do that.</summary>
     public async Task RunAsync(CancellationToken cancellation)
@@ -70,30 +70,30 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
 
         if (FindDivergence() is { } reason)
         {
-            source.Stop(partition, reason);
+            source.StopFollowing(partition, reason);
             return;
         }
 
         var finishedAt = source.Time.GetTimestamp();
-        var resultLifetime = ShortestTrust + (TrustPerCheck * source.Time.GetElapsedTime(startedAt));
+        var resultLifetime = ShortestTrust + (ResultLifetimeFactor * source.Time.GetElapsedTime(startedAt));
         partition.KeysAreSafe = (finishedAt, resultLifetime);
-        partition.CheckedEnd = _end;
-        source.Locate(partition, TimeSpan.Zero);
+        partition.CheckedEnd = _localEndOffset;
+        source.ScheduleLeaderLookup(partition, TimeSpan.Zero);
     }
 
     /// <summary>Compares one share of the keys in each pass, and stops after a pass that leaves keys unmatched.</summary>
     private async Task CompareKeysAsync(CancellationToken cancellation)
     {
         var passes = 1u;
-        for (var pass = 0u; pass < passes && _keys.Count == 0 && !partition.IsEnded; pass++)
+        for (var pass = 0u; pass < passes && _unmatchedKeys.Count == 0 && !partition.IsEnded; pass++)
         {
-            while (!TryReadKeys(pass, passes, cancellation))
+            while (!TryReadLocalKeys(pass, passes, cancellation))
             {
                 pass = 0;
                 passes *= PassGrowthFactor;
             }
 
-            await CrossOutAsync(cancellation).ConfigureAwait(false);
+            await MatchAgainstSourceAsync(cancellation).ConfigureAwait(false);
         }
     }
 
@@ -101,22 +101,22 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
     private string? FindDivergence()
     {
         const string WhileBehind = "while the mirror was behind for longer than delete.retention.ms";
-        if (RecordBatchHeader.TryRead(_lastBatch, out var lastHeader) == ErrorCode.None)
+        if (RecordBatchHeader.TryRead(_lastSourceBatch, out var lastHeader) == ErrorCode.None)
         {
-            if (lastHeader.NextOffset > _end || !Histories.Agree(_log, _lastBatch, partition.FirstEpoch))
+            if (lastHeader.NextOffset > _localEndOffset || !Histories.Agree(_log, _lastSourceBatch, partition.FirstEpoch))
             {
                 return $"The source has lost records that are here: it has others at offset {lastHeader.BaseOffset}.";
             }
         }
 
-        if (_keys.Count > 0)
+        if (_unmatchedKeys.Count > 0)
         {
-            var firstUnmatchedOffset = _keys.Values.Min(key => key.Offset);
+            var firstUnmatchedOffset = _unmatchedKeys.Values.Min(key => key.Offset);
             return $"The source lacks keys that have a value here, such as that of offset {firstUnmatchedOffset}. "
                 + $"It has lost them, or removed their tombstones {WhileBehind}.";
         }
 
-        foreach (var producer in _open.Values)
+        foreach (var producer in _openTransactions.Values)
         {
             if (MayHaveLostMarker(producer))
             {
@@ -129,21 +129,21 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
     }
 
     private bool MayHaveLostMarker(ProducerDescription producer) =>
-        !_isContinued.GetValueOrDefault(producer.ProducerId)
+        !_isContinuedAtSource.GetValueOrDefault(producer.ProducerId)
         && source.Time.GetUtcNow().ToUnixTimeMilliseconds() - producer.LastTimestamp >= _log.Settings.DeleteRetentionMs;
 
     /// <summary>Reads one share of the keys whose last committed record here has a value.</summary>
     /// <returns>False if the share is too large.</returns>
-    private bool TryReadKeys(uint pass, uint passes, CancellationToken cancellation)
+    private bool TryReadLocalKeys(uint pass, uint passes, CancellationToken cancellation)
     {
         var start = _log.LogStartOffset;
-        var aborted = _log.AbortedTransactions(start, _end)
+        var aborted = _log.AbortedTransactions(start, _localEndOffset)
             .ToLookup(transaction => transaction.ProducerId, transaction => (transaction.FirstOffset, transaction.LastOffset));
         var isTooLarge = false;
         var batchOffset = -1L;
         var isCommitted = false;
-        _keys.Clear();
-        LogReplay.Run(_log, start, _end, (in header, in record) =>
+        _unmatchedKeys.Clear();
+        LogReplay.Run(_log, start, _localEndOffset, (in header, in record) =>
         {
             if (header.BaseOffset != batchOffset)
             {
@@ -165,20 +165,20 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
 
             if (record.HasValue)
             {
-                _keys[keyHash] = (batchOffset + record.OffsetDelta, XxHash3.HashToUInt64(record.Value));
+                _unmatchedKeys[keyHash] = (batchOffset + record.OffsetDelta, XxHash3.HashToUInt64(record.Value));
             }
             else
             {
-                _keys.Remove(keyHash);
+                _unmatchedKeys.Remove(keyHash);
             }
 
-            isTooLarge = _keys.Count > MaxKeys;
+            isTooLarge = _unmatchedKeys.Count > MaxKeys;
         });
         return !isTooLarge;
 
         bool IsInCommittedTransaction(long producerId)
         {
-            if (_open.TryGetValue(producerId, out var producer) && producer.TransactionFirstOffset <= batchOffset)
+            if (_openTransactions.TryGetValue(producerId, out var producer) && producer.TransactionFirstOffset <= batchOffset)
             {
                 return false;
             }
@@ -188,7 +188,7 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
     }
 
     /// <summary>Reads the source up to its end at the last response, because its cleaner may meanwhile replace a record by a later one.</summary>
-    private async Task CrossOutAsync(CancellationToken cancellation)
+    private async Task MatchAgainstSourceAsync(CancellationToken cancellation)
     {
         var offset = _log.LogStartOffset;
         var emptyResponses = 0;
@@ -199,11 +199,11 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
             var data = response.Message.Responses.SelectMany(topic => topic.Partitions).FirstOrDefault();
             if (data?.ErrorCode == ErrorCode.OffsetOutOfRange)
             {
-                var starts = await _connection.StartsAsync([partition], cancellation).ConfigureAwait(false);
+                var starts = await _connection.ListStartOffsetsAsync([partition], cancellation).ConfigureAwait(false);
                 var start = starts.SelectMany(results => results).FirstOrDefault();
                 if (start is { ErrorCode: ErrorCode.None } && start.Offset > offset)
                 {
-                    _sourceStart = start.Offset;
+                    _sourceStartOffset = start.Offset;
                     offset = start.Offset;
                     continue;
                 }
@@ -214,11 +214,11 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
                 throw new IOException($"The source responds with {data.ErrorCode}.");
             }
 
-            var nextOffset = data is null ? offset : CrossOut(data.Records.Memory.Span, offset);
+            var nextOffset = data is null ? offset : MatchBatches(data.Records.Memory.Span, offset);
             emptyResponses = nextOffset == offset ? emptyResponses + 1 : 0;
             offset = nextOffset;
-            _sourceStart = Math.Max(_sourceStart, data?.LogStartOffset ?? 0);
-            if (data is not null && offset >= data.HighWatermark && offset >= _end)
+            _sourceStartOffset = Math.Max(_sourceStartOffset, data?.LogStartOffset ?? 0);
+            if (data is not null && offset >= data.HighWatermark && offset >= _localEndOffset)
             {
                 break;
             }
@@ -230,19 +230,19 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
         }
 
         // The log here drops what the source's retention has deleted, as soon as it follows again.
-        foreach (var (key, _) in _keys.Where(key => key.Value.Offset < _sourceStart).ToList())
+        foreach (var (key, _) in _unmatchedKeys.Where(key => key.Value.Offset < _sourceStartOffset).ToList())
         {
-            _keys.Remove(key);
+            _unmatchedKeys.Remove(key);
         }
     }
 
-    private bool HasMoreToMatch(long offset) => offset < _end || _keys.Count > 0 || _isContinued.Count < _open.Count;
+    private bool HasMoreToMatch(long offset) => offset < _localEndOffset || _unmatchedKeys.Count > 0 || _isContinuedAtSource.Count < _openTransactions.Count;
 
     /// <returns>The offset to fetch next.</returns>
-    private long CrossOut(ReadOnlySpan<byte> batches, long from)
+    private long MatchBatches(ReadOnlySpan<byte> batches, long from)
     {
         RememberLastSourceBatch(batches);
-        return LogReplay.Run(batches, from, CrossOut, (in header, in _) => TrackTransaction(header, isContinued: true));
+        return LogReplay.Run(batches, from, MatchRecord, (in header, in _) => TrackTransaction(header, isContinued: true));
     }
 
     private void RememberLastSourceBatch(ReadOnlySpan<byte> batches)
@@ -250,7 +250,7 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
         var lastBatch = ReadOnlySpan<byte>.Empty;
         while (RecordBatchHeader.TryRead(batches, out var header) == ErrorCode.None)
         {
-            if (header.SizeInBytes > batches.Length || header.BaseOffset >= _end)
+            if (header.SizeInBytes > batches.Length || header.BaseOffset >= _localEndOffset)
             {
                 break;
             }
@@ -261,32 +261,32 @@ internal sealed class DeletedKeyCheck(MirrorSource source, ClusterLink cluster, 
 
         if (!lastBatch.IsEmpty)
         {
-            _lastBatch = lastBatch.ToArray();
+            _lastSourceBatch = lastBatch.ToArray();
         }
     }
 
-    private void CrossOut(in RecordBatchHeader header, in RecordView record)
+    private void MatchRecord(in RecordBatchHeader header, in RecordView record)
     {
         var key = XxHash3.HashToUInt64(record.Key);
         var offset = header.BaseOffset + record.OffsetDelta;
-        if (_keys.TryGetValue(key, out var local))
+        if (_unmatchedKeys.TryGetValue(key, out var local))
         {
             var isSameRecord = offset == local.Offset && XxHash3.HashToUInt64(record.Value) == local.Value;
             if (isSameRecord || offset > local.Offset)
             {
-                _keys.Remove(key);
+                _unmatchedKeys.Remove(key);
             }
         }
 
         // A marker stays as long as a record of its transaction. A record beyond the end here may belong to the producer's next one.
-        TrackTransaction(header, isContinued: header.BaseOffset < _end);
+        TrackTransaction(header, isContinued: header.BaseOffset < _localEndOffset);
     }
 
     private void TrackTransaction(in RecordBatchHeader header, bool isContinued)
     {
-        if (header.IsTransactional && _open.TryGetValue(header.ProducerId, out var open) && header.BaseOffset >= open.TransactionFirstOffset)
+        if (header.IsTransactional && _openTransactions.TryGetValue(header.ProducerId, out var open) && header.BaseOffset >= open.TransactionFirstOffset)
         {
-            _isContinued.TryAdd(header.ProducerId, isContinued);
+            _isContinuedAtSource.TryAdd(header.ProducerId, isContinued);
         }
     }
 }

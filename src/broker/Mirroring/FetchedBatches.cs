@@ -10,7 +10,7 @@ namespace Milena.Mirroring;
 internal readonly record struct FetchedBatches(int Bytes, RecordBatchHeader? First, bool HasGaps, string? Fault)
 {
     /// <param name="nextOffset">The first offset that is new here.</param>
-    public static FetchedBatches Of(ReadOnlySpan<byte> bytes, long nextOffset)
+    public static FetchedBatches ScanHeaders(ReadOnlySpan<byte> bytes, long nextOffset)
     {
         var summary = default(FetchedBatches);
         while (bytes.Length > RecordBatchHeader.MagicAt)

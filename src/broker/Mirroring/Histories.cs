@@ -44,12 +44,12 @@ internal static class Histories
             return true;
         }
 
-        var mayBeRewritten = localHeader.LeaderEpoch < firstEpoch || MayBeCompactedFromOne(localHeader, sourceHeader);
+        var mayBeRewritten = localHeader.LeaderEpoch < firstEpoch || MayBeCompactedFromSameBatch(localHeader, sourceHeader);
         return mayBeRewritten && HaveSameRecords(localBatch, sourceBatch);
     }
 
     /// <summary>Compaction keeps a batch's offsets and producer. It may drop the producer of a batch that has no records left.</summary>
-    private static bool MayBeCompactedFromOne(in RecordBatchHeader local, in RecordBatchHeader source)
+    private static bool MayBeCompactedFromSameBatch(in RecordBatchHeader local, in RecordBatchHeader source)
     {
         if (local.BaseOffset != source.BaseOffset || local.LastOffset != source.LastOffset)
         {
@@ -76,11 +76,11 @@ internal static class Histories
     /// <summary>Whether the offsets that both batches hold have the same keys and values.</summary>
     private static bool HaveSameRecords(ReadOnlySpan<byte> localBatch, ReadOnlySpan<byte> sourceBatch)
     {
-        var localRecords = RecordsOf(localBatch);
-        return RecordsOf(sourceBatch).All(record => !localRecords.TryGetValue(record.Key, out var localHashes) || localHashes == record.Value);
+        var localRecords = HashRecordsByOffset(localBatch);
+        return HashRecordsByOffset(sourceBatch).All(record => !localRecords.TryGetValue(record.Key, out var localHashes) || localHashes == record.Value);
     }
 
-    private static Dictionary<long, (ulong Key, ulong Value)> RecordsOf(ReadOnlySpan<byte> batch)
+    private static Dictionary<long, (ulong Key, ulong Value)> HashRecordsByOffset(ReadOnlySpan<byte> batch)
     {
         var records = new Dictionary<long, (ulong Key, ulong Value)>();
         LogReplay.Run(batch, from: 0, (in header, in record) =>

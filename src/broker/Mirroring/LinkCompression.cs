@@ -22,10 +22,10 @@ internal sealed class LinkCompression(TimeProvider time)
     private static readonly TimeSpan DecisionLifetime = TimeSpan.FromMinutes(1);
 
     private long? _decidedAt;
-    private bool _pays;
-    private bool _wasFull;
+    private bool _isWorthwhile;
+    private bool _wasLastResponseFull;
 
-    public bool IsOn => _pays && IsDecided;
+    public bool IsOn => _isWorthwhile && IsDecided;
 
     private bool IsDecided => _decidedAt is { } at && time.GetElapsedTime(at) < DecisionLifetime;
 
@@ -38,17 +38,17 @@ internal sealed class LinkCompression(TimeProvider time)
     }
 
     /// <summary>Measures the link by a response that follows a full one: any other may have waited for records.</summary>
-    public void Measured(long bytes, bool isFull, TimeSpan elapsed)
+    public void RecordResponse(long bytes, bool isFull, TimeSpan elapsed)
     {
-        var isBacklogged = _wasFull && isFull;
+        var isBacklogged = _wasLastResponseFull && isFull;
         var isSlow = bytes < SlowBytesPerSecond * elapsed.TotalSeconds;
         if (isBacklogged && !IsDecided && isSlow)
         {
             _decidedAt = time.GetTimestamp();
-            _pays = true;
+            _isWorthwhile = true;
         }
 
-        _wasFull = isFull;
+        _wasLastResponseFull = isFull;
     }
 
     /// <exception cref="InvalidDataException">The response cannot be read.</exception>
@@ -61,16 +61,16 @@ internal sealed class LinkCompression(TimeProvider time)
 
         if (!Compression.TryDecompress(CompressionCodec.Zstd, result.Fetch.Span, Compression.MaxDecompressedBound, out var decompressed, out var reason))
         {
-            _pays = false;
+            _isWorthwhile = false;
             throw new InvalidDataException($"Its response cannot be decompressed: {reason}");
         }
 
         using (decompressed)
         {
             // Batches that their producers have compressed gain nothing.
-            if (_wasFull && result.RecordBytes != 0 && result.Fetch.Length >= MaxCompressedRatio * decompressed!.Length)
+            if (_wasLastResponseFull && result.RecordBytes != 0 && result.Fetch.Length >= MaxCompressedRatio * decompressed!.Length)
             {
-                _pays = false;
+                _isWorthwhile = false;
             }
 
             var buffer = BytePool.Rent(decompressed!.Length);

@@ -11,7 +11,7 @@ namespace Milena.Mirroring;
 public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata, ILoggerFactory logs) : IMirrorProgress, IAsyncDisposable
 {
     /// <summary>Thousands of leaders change at once when a broker fails. This pause lets one pass over the partitions take many of them.</summary>
-    private static readonly TimeSpan BetweenPasses = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan PassInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly ILogger _logger = logs.CreateLogger("Milena.Mirroring");
     private readonly ConcurrentDictionary<ReplicaId, MirroredPartition> _partitions = new();
@@ -19,16 +19,16 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
     private readonly CancellationTokenSource _stopping = new();
     private readonly ChangeSignal _changed = new();
     private readonly Lock _gate = new();
-    private MirrorsImage? _seen;
+    private MirrorsImage? _lastSeenMirrors;
     private Task? _running;
 
     public void Start()
     {
-        replicas.Directory.LeadershipChanged += _ => Check();
+        replicas.Directory.LeadershipChanged += _ => StartOrWakeLoop();
         metadata.ObserveAll(change =>
         {
-            EndPaused(change.Image.Mirrors);
-            Check();
+            EndPausedPartitions(change.Image.Mirrors);
+            StartOrWakeLoop();
         });
     }
 
@@ -40,7 +40,7 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
             return null;
         }
 
-        return mirrored.Progress();
+        return mirrored.GetProgress();
     }
 
     public async ValueTask DisposeAsync()
@@ -62,9 +62,9 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
     }
 
     /// <summary>A pause lets a stopped partition try again. It may be over before the next pass, so each image is looked at.</summary>
-    private void EndPaused(MirrorsImage mirrors)
+    private void EndPausedPartitions(MirrorsImage mirrors)
     {
-        if (!ReferenceEquals(mirrors, _seen) && mirrors.Topics.Values.Any(topic => topic.IsPaused))
+        if (!ReferenceEquals(mirrors, _lastSeenMirrors) && mirrors.Topics.Values.Any(topic => topic.IsPaused))
         {
             foreach (var (_, partition) in _partitions.Where(partition => mirrors.Find(partition.Key.TopicId) is { IsPaused: true }))
             {
@@ -72,32 +72,32 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
             }
         }
 
-        _seen = mirrors;
+        _lastSeenMirrors = mirrors;
     }
 
-    private void Check()
+    private void StartOrWakeLoop()
     {
         lock (_gate)
         {
             if (_running is null && !metadata.Current.Mirrors.IsEmpty && !_stopping.IsCancellationRequested)
             {
-                _running = SupervisedLoop.Restarts((error, _) => MirroringEvents.LoopFailed(_logger, error)).Start(RunAsync, _stopping.Token);
+                _running = SupervisedLoop.Restarts((error, _) => MirroringEvents.LoopFailed(_logger, error)).Start(RunReconcileLoopAsync, _stopping.Token);
             }
         }
 
         _changed.Notify();
     }
 
-    private async Task RunAsync()
+    private async Task RunReconcileLoopAsync()
     {
         while (true)
         {
             var changed = _changed.Next();
             var image = metadata.Current;
             await CloseChangedSourcesAsync(image.Mirrors).ConfigureAwait(false);
-            Follow(image);
+            ReconcilePartitions(image);
             await changed.WaitAsync(_stopping.Token).ConfigureAwait(false);
-            await Task.Delay(BetweenPasses, replicas.Time, _stopping.Token).ConfigureAwait(false);
+            await Task.Delay(PassInterval, replicas.Time, _stopping.Token).ConfigureAwait(false);
         }
     }
 
@@ -105,7 +105,7 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
     {
         foreach (var (name, source) in _sources.ToList())
         {
-            if (mirrors.ByName.GetValueOrDefault(name) is not { IsPaused: false } mirror || !source.IsOf(mirror))
+            if (mirrors.ByName.GetValueOrDefault(name) is not { IsPaused: false } mirror || !source.MatchesMirror(mirror))
             {
                 _sources.Remove(name);
                 await source.DisposeAsync().ConfigureAwait(false);
@@ -113,7 +113,7 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
         }
     }
 
-    private void Follow(MetadataImage image)
+    private void ReconcilePartitions(MetadataImage image)
     {
         foreach (var (id, partition) in _partitions)
         {
@@ -143,7 +143,7 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
                 if (replicas.Directory.Find(topic.Id, index) is { Leadership: { IsLeader: true } leadership } replica)
                 {
                     leaderCount++;
-                    Follow(mirror, topic, replica, leadership.Epoch, image.Mirrors.FirstEpochOf(topic.Id, index));
+                    FollowPartition(mirror, topic, replica, leadership.Epoch, image.Mirrors.FirstEpochOf(topic.Id, index));
                 }
             }
 
@@ -171,9 +171,9 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
         return Math.Max(1, (long)((decimal)limit * localPartitions / totalPartitions));
     }
 
-    private void Follow(MirrorImage mirror, MirroredTopic topic, Replica replica, int leaderEpoch, int firstEpoch)
+    private void FollowPartition(MirrorImage mirror, MirroredTopic topic, Replica replica, int leaderEpoch, int firstEpoch)
     {
-        var source = topic.IsFetching ? SourceOf(mirror) : null;
+        var source = topic.IsFetching ? GetOrCreateSource(mirror) : null;
         var earlier = _partitions.GetValueOrDefault(replica.Id);
         var isSameLeadership = earlier?.Replica == replica && earlier.LeaderEpoch == leaderEpoch;
         if (isSameLeadership && earlier!.Source == source && !earlier.IsEnded)
@@ -184,10 +184,10 @@ public sealed class MirrorFollowers(ReplicaHost replicas, MetadataStore metadata
         var partition = new MirroredPartition(replica, leaderEpoch, topic.SourceTopicId, firstEpoch, source, replicas.Time, earlier);
         earlier?.End();
         _partitions[replica.Id] = partition;
-        source?.Locate(partition, TimeSpan.Zero);
+        source?.ScheduleLeaderLookup(partition, TimeSpan.Zero);
     }
 
-    private MirrorSource SourceOf(MirrorImage mirror)
+    private MirrorSource GetOrCreateSource(MirrorImage mirror)
     {
         if (!_sources.TryGetValue(mirror.Name, out var source))
         {

@@ -17,17 +17,17 @@ internal sealed class MirrorSource : IAsyncDisposable
 
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan BetweenWarnings = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MinWarningInterval = TimeSpan.FromMinutes(1);
 
     private readonly MirrorImage _mirror;
     private readonly ILoggerFactory _logs;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly ChangeSignal _returned = new();
+    private readonly ChangeSignal _partitionReturned = new();
     private readonly Lock _gate = new();
     private readonly List<(MirroredPartition Partition, long Since, TimeSpan Pause)> _waiting = [];
     private readonly Dictionary<int, SourceFetcher> _fetchers = [];
     private readonly Task _running;
-    private Task _checking = Task.CompletedTask;
+    private Task _lastKeyCheck = Task.CompletedTask;
     private ClusterLink? _cluster;
     private long? _warnedAt;
 
@@ -41,7 +41,7 @@ internal sealed class MirrorSource : IAsyncDisposable
         {
             BytesPerSecond = mirror.Settings.MaxBytesPerSecond ?? ReplicationQuota.Unlimited,
         };
-        _running = SupervisedLoop.Restarts((error, _) => MirroringEvents.LoopFailed(Logger, error)).Start(RunAsync, _stopping.Token);
+        _running = SupervisedLoop.Restarts((error, _) => MirroringEvents.LoopFailed(Logger, error)).Start(RunLeaderLookupLoopAsync, _stopping.Token);
     }
 
     /// <summary>This node's share of the mirror's rate.</summary>
@@ -51,41 +51,41 @@ internal sealed class MirrorSource : IAsyncDisposable
 
     public ILogger Logger { get; }
 
-    public bool IsOf(MirrorImage mirror) => mirror.Settings.Equals(_mirror.Settings) && mirror.SourceClusterId == _mirror.SourceClusterId;
+    public bool MatchesMirror(MirrorImage mirror) => mirror.Settings.Equals(_mirror.Settings) && mirror.SourceClusterId == _mirror.SourceClusterId;
 
     /// <summary>Takes a partition over, and looks for its leader after a pause.</summary>
-    public void Locate(MirroredPartition partition, TimeSpan pause)
+    public void ScheduleLeaderLookup(MirroredPartition partition, TimeSpan pause)
     {
         lock (_gate)
         {
             _waiting.Add((partition, Time.GetTimestamp(), pause));
         }
 
-        _returned.Notify();
+        _partitionReturned.Notify();
     }
 
     /// <summary>Takes a partition back after a failure that may be temporary, and retries with a backoff.</summary>
     /// <param name="isLasting">True if the failure will last longer than seconds, and so is reported at once.</param>
-    public void Defer(MirroredPartition partition, string reason, bool isLasting = false)
+    public void RetryLater(MirroredPartition partition, string reason, bool isLasting = false)
     {
         partition.Failures = Math.Min(partition.Failures + 1, 2 * FailuresBeforeReport);
         if (isLasting || partition.Failures >= FailuresBeforeReport)
         {
-            Report(partition, reason);
+            ReportBlocked(partition, reason);
         }
 
         var pause = MinBackoff * (1 << (partition.Failures - 1));
-        Locate(partition, pause < MaxBackoff ? pause : MaxBackoff);
+        ScheduleLeaderLookup(partition, pause < MaxBackoff ? pause : MaxBackoff);
     }
 
     /// <summary>Reports why a partition is blocked. The report stays until it has applied its next response.</summary>
-    public void Report(MirroredPartition partition, string reason)
+    public void ReportBlocked(MirroredPartition partition, string reason)
     {
         reason = _mirror.Settings.Hide(reason);
         partition.ReportError(reason);
         lock (_gate)
         {
-            var warnedRecently = _warnedAt is { } warnedAt && Time.GetElapsedTime(warnedAt) < BetweenWarnings;
+            var warnedRecently = _warnedAt is { } warnedAt && Time.GetElapsedTime(warnedAt) < MinWarningInterval;
             if (_stopping.IsCancellationRequested || warnedRecently)
             {
                 return;
@@ -98,7 +98,7 @@ internal sealed class MirrorSource : IAsyncDisposable
     }
 
     /// <summary>Gives a partition up: following it further would mix two histories, or leave records out.</summary>
-    public void Stop(MirroredPartition partition, string reason)
+    public void StopFollowing(MirroredPartition partition, string reason)
     {
         var name = _mirror.Name;
         var topic = partition.Replica.TopicPartition.Topic;
@@ -108,20 +108,20 @@ internal sealed class MirrorSource : IAsyncDisposable
     }
 
     /// <summary>Reports something that operators should know of a partition that goes on.</summary>
-    public void Notice(MirroredPartition partition, string notice)
+    public void ReportNotice(MirroredPartition partition, string notice)
     {
         partition.SetNotice(notice);
         MirroringEvents.Noticed(Logger, partition.Replica.TopicPartition, _mirror.Name, notice);
     }
 
     /// <summary>Takes a partition over until its keys are checked. Checks run one after the other, because each may need much memory.</summary>
-    public void CheckKeys(MirroredPartition partition, ClusterLink cluster)
+    public void ScheduleKeyCheck(MirroredPartition partition, ClusterLink cluster)
     {
         MirroringEvents.ChecksKeys(Logger, partition.Replica.TopicPartition, _mirror.Name, partition.Replica.Log.LogEndOffset);
         lock (_gate)
         {
-            var previousCheck = _checking;
-            _checking = SupervisedLoop.Ends(OnCheckFailed).Start(() => RunCheckAsync(previousCheck), _stopping.Token);
+            var previousCheck = _lastKeyCheck;
+            _lastKeyCheck = SupervisedLoop.Ends(OnCheckFailed).Start(() => RunCheckAsync(previousCheck), _stopping.Token);
         }
 
         async Task RunCheckAsync(Task previousCheck)
@@ -131,11 +131,11 @@ internal sealed class MirrorSource : IAsyncDisposable
         }
 
         void OnCheckFailed(Exception error) =>
-            Defer(partition, $"Its keys cannot be compared with the source's: {error.Message}");
+            RetryLater(partition, $"Its keys cannot be compared with the source's: {error.Message}");
     }
 
     /// <exception cref="InvalidDataException">The response is from another cluster than the one that the mirror was started with.</exception>
-    public void CheckCluster(MetadataResponse response)
+    public void VerifyClusterId(MetadataResponse response)
     {
         if ((response.ClusterId ?? "") != _mirror.SourceClusterId)
         {
@@ -149,15 +149,15 @@ internal sealed class MirrorSource : IAsyncDisposable
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(false);
         await DisconnectAsync().ConfigureAwait(false);
-        await _checking.ConfigureAwait(false);
+        await _lastKeyCheck.ConfigureAwait(false);
     }
 
-    private async Task RunAsync()
+    private async Task RunLeaderLookupLoopAsync()
     {
         while (true)
         {
-            var returned = _returned.Next();
-            var due = TakeDue(out var untilNext);
+            var returned = _partitionReturned.Next();
+            var due = TakeDuePartitions(out var untilNext);
             if (due.Count == 0)
             {
                 await returned.WaitAsync(untilNext, Time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -168,12 +168,12 @@ internal sealed class MirrorSource : IAsyncDisposable
             MetadataResponse metadata;
             try
             {
-                metadata = await RequestAsync(due).ConfigureAwait(false);
+                metadata = await FetchSourceMetadataAsync(due).ConfigureAwait(false);
             }
             catch (Exception e) when (!_stopping.IsCancellationRequested)
             {
                 var isLasting = e is InvalidDataException or FormatException or ClientException { IsRetriable: false };
-                due.ForEach(partition => Defer(partition, e.Message, isLasting));
+                due.ForEach(partition => RetryLater(partition, e.Message, isLasting));
                 if (e is InvalidDataException)
                 {
                     // The brokers that the client has learnt of may be gone for good, or be those of another cluster.
@@ -186,14 +186,14 @@ internal sealed class MirrorSource : IAsyncDisposable
             var topics = metadata.Topics.Where(topic => topic.Name is not null).ToLookup(topic => topic.Name!);
             foreach (var partition in due)
             {
-                Place(partition, topics[partition.Replica.TopicPartition.Topic].FirstOrDefault());
+                AssignToFetcher(partition, topics[partition.Replica.TopicPartition.Topic].FirstOrDefault());
             }
 
             await Task.Delay(MinBackoff, Time, _stopping.Token).ConfigureAwait(false);
         }
     }
 
-    private List<MirroredPartition> TakeDue(out TimeSpan untilNext)
+    private List<MirroredPartition> TakeDuePartitions(out TimeSpan untilNext)
     {
         lock (_gate)
         {
@@ -210,7 +210,7 @@ internal sealed class MirrorSource : IAsyncDisposable
         }
     }
 
-    private async Task<MetadataResponse> RequestAsync(List<MirroredPartition> partitions)
+    private async Task<MetadataResponse> FetchSourceMetadataAsync(List<MirroredPartition> partitions)
     {
         _cluster ??= MilenaClient.Connect(
             _mirror.Settings.Servers,
@@ -230,29 +230,29 @@ internal sealed class MirrorSource : IAsyncDisposable
             Topics = [.. topicNames.Select(topic => new MetadataRequest.MetadataRequestTopic { Name = topic })],
         };
         using var response = await _cluster.QueryAnyAsync<MetadataResponse>(ApiKey.Metadata, request, _stopping.Token).ConfigureAwait(false);
-        CheckCluster(response.Message);
+        VerifyClusterId(response.Message);
         return response.Message;
     }
 
-    private void Place(MirroredPartition partition, MetadataResponse.MetadataResponseTopic? topic)
+    private void AssignToFetcher(MirroredPartition partition, MetadataResponse.MetadataResponseTopic? topic)
     {
         var index = partition.Replica.TopicPartition.Partition;
         if (topic is not { ErrorCode: ErrorCode.None })
         {
-            Rejected(partition, topic?.ErrorCode ?? ErrorCode.UnknownTopicOrPartition);
+            RetryAfterSourceError(partition, topic?.ErrorCode ?? ErrorCode.UnknownTopicOrPartition);
             return;
         }
 
         if (partition.SourceTopicId != Guid.Empty && topic.TopicId != partition.SourceTopicId)
         {
-            Defer(partition, "The source's topic was deleted and created again. The new one is not copied into this one.", isLasting: true);
+            RetryLater(partition, "The source's topic was deleted and created again. The new one is not copied into this one.", isLasting: true);
             return;
         }
 
         var metadata = topic.Partitions.Find(responsePartition => responsePartition.PartitionIndex == index);
         if (metadata is not { LeaderId: >= 0 })
         {
-            Defer(partition, "The partition has no leader at the source.");
+            RetryLater(partition, "The partition has no leader at the source.");
             return;
         }
 
@@ -267,7 +267,7 @@ internal sealed class MirrorSource : IAsyncDisposable
     }
 
     /// <summary>Takes a partition back for which the source has responded with an error.</summary>
-    public void Rejected(MirroredPartition partition, ErrorCode error)
+    public void RetryAfterSourceError(MirroredPartition partition, ErrorCode error)
     {
         var reason = error switch
         {
@@ -275,7 +275,7 @@ internal sealed class MirrorSource : IAsyncDisposable
             ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId => "The source does not have the topic.",
             _ => $"The source responds with {error}.",
         };
-        Defer(partition, reason, isLasting: error == ErrorCode.TopicAuthorizationFailed);
+        RetryLater(partition, reason, isLasting: error == ErrorCode.TopicAuthorizationFailed);
     }
 
     private async Task DisconnectAsync()

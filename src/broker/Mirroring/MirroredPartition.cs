@@ -12,7 +12,7 @@ internal readonly record struct SourceLeader(int Broker, int LeaderEpoch, Guid T
 /// <summary>One mirrored partition, for as long as this broker leads it in one epoch and nothing about its mirror changes.</summary>
 /// <remarks>
 /// One owner at a time changes it: its <see cref="MirrorSource"/> while it waits, then a <see cref="SourceFetcher"/> or a
-/// <see cref="DeletedKeyCheck"/>. Any thread may ask for <see cref="Progress"/>.
+/// <see cref="DeletedKeyCheck"/>. Any thread may ask for <see cref="GetProgress"/>.
 /// </remarks>
 /// <param name="firstEpoch">Batches with an earlier leader epoch were here before the topic was handed back to the source.</param>
 /// <param name="source">Null while the topic is paused or sealed.</param>
@@ -25,7 +25,7 @@ internal sealed class MirroredPartition(
 
     private readonly Queue<(long End, int Bytes)> _uncommitted = new();
     private long _uncommittedBytes;
-    private (long SourceEnd, long At)? _chased;
+    private (long SourceEnd, long At)? _catchUpTarget;
     private volatile Report _report = CreateInitialReport(earlier, isFetching: source is not null);
     private volatile bool _isEnded;
 
@@ -97,7 +97,7 @@ internal sealed class MirroredPartition(
     /// <summary>Call it before batches with gaps are appended, so that no report has their end without the notice.</summary>
     public void RecordCompaction(long sourceEnd) => _report = _report with { SourceEnd = sourceEnd, CompleteAt = sourceEnd };
 
-    public bool WaitsForFollowers()
+    public bool IsWaitingForFollowers()
     {
         while (_uncommitted.TryPeek(out var oldest) && oldest.End <= replica.HighWatermark)
         {
@@ -125,24 +125,24 @@ internal sealed class MirroredPartition(
 
         // A busy source is always a little ahead. Reaching its earlier end counts as having been caught up at that time.
         var isCaughtUp = end >= sourceEnd;
-        if (isCaughtUp || _chased is null)
+        if (isCaughtUp || _catchUpTarget is null)
         {
-            _chased = (sourceEnd, receivedAt);
+            _catchUpTarget = (sourceEnd, receivedAt);
         }
 
-        var target = _chased.Value;
+        var target = _catchUpTarget.Value;
         if (end >= target.SourceEnd)
         {
             caughtUpAt = target.At;
             KeysAreSafe = (target.At, DeleteRetention);
-            _chased = isCaughtUp ? null : (sourceEnd, receivedAt);
+            _catchUpTarget = isCaughtUp ? null : (sourceEnd, receivedAt);
         }
 
         var firstSourceEnd = _report.FirstSourceEnd ?? sourceEnd;
         _report = _report with { SourceEnd = sourceEnd, FirstSourceEnd = firstSourceEnd, HeardAt = receivedAt, CaughtUpAt = caughtUpAt, Error = null };
     }
 
-    public PartitionProgress Progress()
+    public PartitionProgress GetProgress()
     {
         // In this order, the high watermark is at least the sealed end, and includes the marker of a transaction that no longer shows as open.
         var sealedEpoch = replica.SealedEpoch;
@@ -152,8 +152,8 @@ internal sealed class MirroredPartition(
 
         // Positions are released once a leader has caught up, so the followers must have those records too.
         var isFirstEndCommitted = report.FirstSourceEnd is { } firstSourceEnd && end >= firstSourceEnd;
-        var caughtUpAgo = isFirstEndCommitted ? Ago(report.CaughtUpAt) : null;
-        return new PartitionProgress(report.SourceEnd, end, hasOpenTransaction, Ago(report.HeardAt), caughtUpAgo, report.Error, sealedEpoch)
+        var caughtUpAgo = isFirstEndCommitted ? GetTimeSince(report.CaughtUpAt) : null;
+        return new PartitionProgress(report.SourceEnd, end, hasOpenTransaction, GetTimeSince(report.HeardAt), caughtUpAgo, report.Error, sealedEpoch)
         {
             Notice = end < report.CompleteAt ? MirrorNotices.Compacted : report.Notice,
         };
@@ -179,5 +179,5 @@ internal sealed class MirroredPartition(
         return earlier.KeysAreSafe;
     }
 
-    private TimeSpan? Ago(long? timestamp) => timestamp is { } at ? time.GetElapsedTime(at) : null;
+    private TimeSpan? GetTimeSince(long? timestamp) => timestamp is { } at ? time.GetElapsedTime(at) : null;
 }

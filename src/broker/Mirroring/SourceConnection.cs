@@ -10,17 +10,17 @@ namespace Milena.Mirroring;
 internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster, int broker, ConnectionUse use)
 {
     private const int MinFetchLimit = 64 << 10;
-    private const int FirstBytes = 1 << 20;
-    private const int MaxBytes = 16 << 20;
+    private const int InitialFetchLimit = 1 << 20;
+    private const int MaxFetchLimit = 16 << 20;
     private const int MaxPartitionBytes = 4 << 20;
-    private const long Earliest = -2;
+    private const long EarliestTimestamp = -2;
 
     /// <summary>Responses grow while they take less than this, and shrink otherwise, so that none reaches the timeout on a slow link.</summary>
     private static readonly TimeSpan SlowResponse = TimeSpan.FromSeconds(3);
 
     private readonly LinkCompression _compression = new(source.Time);
     private IBrokerConnection? _connection;
-    private int _maxBytes = FirstBytes;
+    private int _fetchLimit = InitialFetchLimit;
     private TimeSpan _throttle;
 
     /// <summary>Waits until the mirror's rate and the source's own quota allow the next fetch.</summary>
@@ -54,16 +54,16 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
         source.Quota.Record(bytes);
         _throttle = TimeSpan.FromMilliseconds(Math.Max(0, response.Message.ThrottleTimeMs));
         var elapsed = source.Time.GetElapsedTime(startedAt);
-        var isFull = bytes > Math.Min(_maxBytes, MaxPartitionBytes) / 2;
-        _compression.Measured(bytes, isFull, elapsed);
+        var isFull = bytes > Math.Min(_fetchLimit, MaxPartitionBytes) / 2;
+        _compression.RecordResponse(bytes, isFull, elapsed);
         AdjustFetchLimit(bytes, elapsed);
         return response;
     }
 
     private FetchRequest CreateFetchRequest(IEnumerable<(MirroredPartition Partition, long Offset)> wanted, TimeSpan maxWait)
     {
-        var limit = (int)Math.Clamp(source.Quota.BytesPerSecond / 4, 1, _maxBytes);
-        var request = new FetchRequest { MaxWaitMs = (int)maxWait.TotalMilliseconds, MinBytes = 1, MaxBytes = WithinBuffer(limit) };
+        var limit = (int)Math.Clamp(source.Quota.BytesPerSecond / 4, 1, _fetchLimit);
+        var request = new FetchRequest { MaxWaitMs = (int)maxWait.TotalMilliseconds, MinBytes = 1, MaxBytes = SubtractHeadroom(limit) };
         foreach (var (partition, offset) in wanted)
         {
             var name = partition.Replica.TopicPartition;
@@ -78,7 +78,7 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
                 Partition = name.Partition,
                 CurrentLeaderEpoch = leader.LeaderEpoch,
                 FetchOffset = offset,
-                PartitionMaxBytes = WithinBuffer(Math.Min(limit, MaxPartitionBytes)),
+                PartitionMaxBytes = SubtractHeadroom(Math.Min(limit, MaxPartitionBytes)),
             });
         }
 
@@ -89,16 +89,16 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
     {
         if (elapsed > SlowResponse)
         {
-            _maxBytes = Math.Max(MinFetchLimit, _maxBytes / 4);
+            _fetchLimit = Math.Max(MinFetchLimit, _fetchLimit / 4);
         }
-        else if (responseBytes > _maxBytes / 2)
+        else if (responseBytes > _fetchLimit / 2)
         {
-            _maxBytes = Math.Min(MaxBytes, 2 * _maxBytes);
+            _fetchLimit = Math.Min(MaxFetchLimit, 2 * _fetchLimit);
         }
     }
 
     /// <summary>The log start offsets of partitions.</summary>
-    public async Task<ILookup<TopicPartition, ListOffsetsResponse.ListOffsetsPartitionResponse>> StartsAsync(
+    public async Task<ILookup<TopicPartition, ListOffsetsResponse.ListOffsetsPartitionResponse>> ListStartOffsetsAsync(
         IEnumerable<MirroredPartition> partitions, CancellationToken cancellation)
     {
         var byTopic = partitions.GroupBy(partition => partition.Replica.TopicPartition.Topic);
@@ -108,7 +108,7 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
             TimeoutMs = (int)cluster.Options.RequestTimeout.TotalMilliseconds / 2,
             Topics = [.. byTopic.Select(CreateListOffsetsTopic)],
         };
-        using var response = await RequestAsync<ListOffsetsResponse>(ApiKey.ListOffsets, request, cancellation).ConfigureAwait(false);
+        using var response = await SendRequestAsync<ListOffsetsResponse>(ApiKey.ListOffsets, request, cancellation).ConfigureAwait(false);
         return response.Message.Topics
             .SelectMany(topic => topic.Partitions.Select(partition => (Name: new TopicPartition(topic.Name, partition.PartitionIndex), partition)))
             .ToLookup(found => found.Name, found => found.partition);
@@ -120,7 +120,7 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
         {
             PartitionIndex = partition.Replica.TopicPartition.Partition,
             CurrentLeaderEpoch = partition.Leader.LeaderEpoch,
-            Timestamp = Earliest,
+            Timestamp = EarliestTimestamp,
         });
         return new() { Name = topic.Key, Partitions = [.. partitions] };
     }
@@ -128,7 +128,7 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
     /// <summary>The next request opens a new connection.</summary>
     public async Task CloseAsync()
     {
-        _maxBytes = Math.Clamp(_maxBytes / 4, MinFetchLimit, FirstBytes);
+        _fetchLimit = Math.Clamp(_fetchLimit / 4, MinFetchLimit, InitialFetchLimit);
         if (_connection is { } connection)
         {
             _connection = null;
@@ -140,20 +140,20 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
     {
         if (!_compression.IsOn || _connection is not WireConnection wire || !wire.Versions.TryFind(ApiKey.FetchCompressed, out _))
         {
-            return await RequestAsync<FetchResponse>(ApiKey.Fetch, request, cancellation).ConfigureAwait(false);
+            return await SendRequestAsync<FetchResponse>(ApiKey.Fetch, request, cancellation).ConfigureAwait(false);
         }
 
         var version = wire.VersionOf(ApiKey.Fetch);
-        using var packed = await RequestAsync<FetchCompressedResponse>(ApiKey.FetchCompressed, LinkCompression.Pack(request, version), cancellation)
+        using var packed = await SendRequestAsync<FetchCompressedResponse>(ApiKey.FetchCompressed, LinkCompression.Pack(request, version), cancellation)
             .ConfigureAwait(false);
         return _compression.Unpack(packed.Message, version);
     }
 
     /// <summary>Buffers come in powers of two. This leaves space for the rest of the response, which would else double its buffer.</summary>
-    private static int WithinBuffer(int bytes) => bytes - (bytes / 64);
+    private static int SubtractHeadroom(int bytes) => bytes - (bytes / 64);
 
     /// <remarks>A lost connection is not replaced silently: the broker may have restarted with fewer records.</remarks>
-    private async Task<Answer<T>> RequestAsync<T>(ApiKey key, IRequestMessage request, CancellationToken cancellation)
+    private async Task<Answer<T>> SendRequestAsync<T>(ApiKey key, IRequestMessage request, CancellationToken cancellation)
         where T : IResponseMessage
     {
         var timeout = cluster.Options.RequestTimeout;
@@ -162,7 +162,7 @@ internal sealed class SourceConnection(MirrorSource source, ClusterLink cluster,
             _connection = await cluster.ConnectAsync(broker, use, cancellation).ConfigureAwait(false);
             var clusterIdRequest = new MetadataRequest { Topics = [], AllowAutoTopicCreation = false };
             using var response = await _connection.AskAsync<MetadataResponse>(ApiKey.Metadata, clusterIdRequest, timeout, cancellation).ConfigureAwait(false);
-            source.CheckCluster(response.Message);
+            source.VerifyClusterId(response.Message);
         }
 
         return await _connection.AskAsync<T>(key, request, timeout, cancellation).ConfigureAwait(false);

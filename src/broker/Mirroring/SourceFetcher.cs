@@ -25,14 +25,14 @@ internal sealed class SourceFetcher : IAsyncDisposable
     /// <summary>How soon partitions that wait for their followers are looked at again.</summary>
     private static readonly TimeSpan ShortPoll = TimeSpan.FromMilliseconds(10);
 
-    private static readonly TimeSpan SlowFollowers = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan SlowFollowersThreshold = TimeSpan.FromSeconds(10);
 
     private readonly MirrorSource _source;
     private readonly ClusterLink _cluster;
     private readonly SourceConnection _connection;
     private readonly int _broker;
     private readonly CancellationTokenSource _stopping = new();
-    private readonly ChangeSignal _added = new();
+    private readonly ChangeSignal _partitionAdded = new();
     private readonly HashSet<MirroredPartition> _partitions = [];
     private readonly Task _running;
 
@@ -42,7 +42,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
         _cluster = cluster;
         _broker = broker;
         _connection = new SourceConnection(source, cluster, broker, ConnectionUse.Fetching);
-        _running = SupervisedLoop.Restarts((error, _) => MirroringEvents.LoopFailed(source.Logger, error)).Start(RunAsync, _stopping.Token);
+        _running = SupervisedLoop.Restarts((error, _) => MirroringEvents.LoopFailed(source.Logger, error)).Start(RunFetchLoopAsync, _stopping.Token);
     }
 
     /// <summary>One partition's part of a fetch.</summary>
@@ -57,7 +57,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
             _partitions.Add(partition);
         }
 
-        _added.Notify();
+        _partitionAdded.Notify();
     }
 
     /// <summary>Gives all partitions back.</summary>
@@ -65,19 +65,19 @@ internal sealed class SourceFetcher : IAsyncDisposable
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(false);
-        foreach (var partition in Current())
+        foreach (var partition in GetActivePartitions())
         {
-            _source.Locate(Release(partition), TimeSpan.Zero);
+            _source.ScheduleLeaderLookup(ReleasePartition(partition), TimeSpan.Zero);
         }
     }
 
-    private async Task RunAsync()
+    private async Task RunFetchLoopAsync()
     {
         while (true)
         {
             await _connection.WaitForQuotaAsync(_stopping.Token).ConfigureAwait(false);
-            var added = _added.Next();
-            var partitions = Current();
+            var added = _partitionAdded.Next();
+            var partitions = GetActivePartitions();
             if (partitions.Count == 0)
             {
                 await _connection.CloseAsync().ConfigureAwait(false);
@@ -86,9 +86,9 @@ internal sealed class SourceFetcher : IAsyncDisposable
             }
 
             var requests = partitions
-                .Where(partition => !WaitsForFollowers(partition))
+                .Where(partition => !CheckWaitingForFollowers(partition))
                 .OrderBy(partition => partition.ServedAt)
-                .Select(RequestOf)
+                .Select(CreatePartitionRequest)
                 .ToList();
             try
             {
@@ -99,16 +99,16 @@ internal sealed class SourceFetcher : IAsyncDisposable
                 else
                 {
                     var maxWait = requests.Count < partitions.Count ? ShortPoll : LongPoll;
-                    await FetchAsync(requests, maxWait).ConfigureAwait(false);
+                    await FetchAndAppendAsync(requests, maxWait).ConfigureAwait(false);
                 }
             }
             catch (Exception e) when (!_stopping.IsCancellationRequested)
             {
                 _cluster.MarkUnresponsive(_broker);
                 await _connection.CloseAsync().ConfigureAwait(false);
-                foreach (var partition in Current())
+                foreach (var partition in GetActivePartitions())
                 {
-                    _source.Defer(Release(partition), $"Broker {_broker} of the source cannot be read: {e.Message}");
+                    _source.RetryLater(ReleasePartition(partition), $"Broker {_broker} of the source cannot be read: {e.Message}");
                 }
 
                 if (!Errors.IsLostConnection(e) && e is not NotSupportedException)
@@ -119,18 +119,18 @@ internal sealed class SourceFetcher : IAsyncDisposable
         }
     }
 
-    private bool WaitsForFollowers(MirroredPartition partition)
+    private bool CheckWaitingForFollowers(MirroredPartition partition)
     {
-        var isWaiting = partition.WaitsForFollowers();
-        if (isWaiting && partition.Progress() is { Error: null } progress && progress.HeardAgo > SlowFollowers)
+        var isWaiting = partition.IsWaitingForFollowers();
+        if (isWaiting && partition.GetProgress() is { Error: null } progress && progress.HeardAgo > SlowFollowersThreshold)
         {
-            _source.Report(partition, "The partition's followers here do not confirm its records.");
+            _source.ReportBlocked(partition, "The partition's followers here do not confirm its records.");
         }
 
         return isWaiting;
     }
 
-    private List<MirroredPartition> Current()
+    private List<MirroredPartition> GetActivePartitions()
     {
         lock (_partitions)
         {
@@ -139,7 +139,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
         }
     }
 
-    private MirroredPartition Release(MirroredPartition partition)
+    private MirroredPartition ReleasePartition(MirroredPartition partition)
     {
         lock (_partitions)
         {
@@ -149,7 +149,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
         return partition;
     }
 
-    private static PartitionRequest RequestOf(MirroredPartition partition)
+    private static PartitionRequest CreatePartitionRequest(MirroredPartition partition)
     {
         var end = partition.Replica.Log.LogEndOffset;
         if (end == 0 || partition.SourceStart > end)
@@ -178,7 +178,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
         return names;
     }
 
-    private async Task FetchAsync(List<PartitionRequest> requests, TimeSpan maxWait)
+    private async Task FetchAndAppendAsync(List<PartitionRequest> requests, TimeSpan maxWait)
     {
         var topicNames = MapTopicIdsToNames(requests);
         var unanswered = requests.DistinctBy(fetch => fetch.Partition.Replica.TopicPartition)
@@ -205,11 +205,11 @@ internal sealed class SourceFetcher : IAsyncDisposable
                     }
                     else if (data.ErrorCode != ErrorCode.None)
                     {
-                        _source.Rejected(Release(request.Partition), data.ErrorCode);
+                        _source.RetryAfterSourceError(ReleasePartition(request.Partition), data.ErrorCode);
                     }
                     else
                     {
-                        appends.Add(TakeAsync(request, data, receivedAt));
+                        appends.Add(AppendOrRetryLaterAsync(request, data, receivedAt));
                     }
                 }
             }
@@ -220,22 +220,22 @@ internal sealed class SourceFetcher : IAsyncDisposable
 
         if (outOfRange.Count > 0)
         {
-            var starts = await _connection.StartsAsync(outOfRange.Select(fetch => fetch.Partition), _stopping.Token)
+            var starts = await _connection.ListStartOffsetsAsync(outOfRange.Select(fetch => fetch.Partition), _stopping.Token)
                 .ConfigureAwait(false);
             foreach (var request in outOfRange)
             {
-                TakeStart(request, starts[request.Partition.Replica.TopicPartition].FirstOrDefault());
+                HandleOffsetOutOfRange(request, starts[request.Partition.Replica.TopicPartition].FirstOrDefault());
             }
         }
     }
 
-    private void TakeStart(PartitionRequest request, ListOffsetsResponse.ListOffsetsPartitionResponse? start)
+    private void HandleOffsetOutOfRange(PartitionRequest request, ListOffsetsResponse.ListOffsetsPartitionResponse? start)
     {
         var partition = request.Partition;
         var end = request.End;
         if (start is not { ErrorCode: ErrorCode.None })
         {
-            _source.Rejected(Release(partition), start?.ErrorCode ?? ErrorCode.UnknownTopicOrPartition);
+            _source.RetryAfterSourceError(ReleasePartition(partition), start?.ErrorCode ?? ErrorCode.UnknownTopicOrPartition);
             return;
         }
 
@@ -255,11 +255,11 @@ internal sealed class SourceFetcher : IAsyncDisposable
         partition.ShortResponses++;
         if (partition.ShortResponses < ShortResponsesBeforeStop || end == 0)
         {
-            _source.Rejected(Release(partition), ErrorCode.OffsetOutOfRange);
+            _source.RetryAfterSourceError(ReleasePartition(partition), ErrorCode.OffsetOutOfRange);
         }
         else
         {
-            _source.Stop(Release(partition), $"The source has lost records that are here: its log ends before offset {end}.");
+            _source.StopFollowing(ReleasePartition(partition), $"The source has lost records that are here: its log ends before offset {end}.");
         }
     }
 
@@ -273,29 +273,29 @@ internal sealed class SourceFetcher : IAsyncDisposable
         return sourceStart > Math.Max(request.End, request.Offset);
     }
 
-    private async Task TakeAsync(PartitionRequest request, FetchResponse.PartitionData data, long receivedAt)
+    private async Task AppendOrRetryLaterAsync(PartitionRequest request, FetchResponse.PartitionData data, long receivedAt)
     {
         try
         {
-            await TakeBatchesAsync(request, data, receivedAt).ConfigureAwait(false);
+            await VerifyAndAppendBatchesAsync(request, data, receivedAt).ConfigureAwait(false);
         }
         catch (Exception e) when (e is LogIOException or InvalidDataException or ObjectDisposedException)
         {
-            _source.Defer(Release(request.Partition), e.Message);
+            _source.RetryLater(ReleasePartition(request.Partition), e.Message);
         }
     }
 
-    private async Task TakeBatchesAsync(PartitionRequest request, FetchResponse.PartitionData data, long receivedAt)
+    private async Task VerifyAndAppendBatchesAsync(PartitionRequest request, FetchResponse.PartitionData data, long receivedAt)
     {
         var partition = request.Partition;
         var end = request.End;
         var log = request.Partition.Replica.Log;
         // The response's buffer is this fetcher's own, so leader epochs may be stamped in place.
         var bytes = MemoryMarshal.AsMemory(data.Records.Memory);
-        var batches = FetchedBatches.Of(bytes.Span, Math.Max(end, request.Offset));
+        var batches = FetchedBatches.ScanHeaders(bytes.Span, Math.Max(end, request.Offset));
         if (batches is { First: null, Fault: { } fault })
         {
-            _source.Defer(Release(partition), fault, isLasting: true);
+            _source.RetryLater(ReleasePartition(partition), fault, isLasting: true);
             return;
         }
 
@@ -303,7 +303,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
         var skipsToExistingRecords = request.Offset > end && data.HighWatermark > request.Offset;
         if (batches.First is null && (refetchesLastBatch || skipsToExistingRecords))
         {
-            WaitForFirstBatch(request, data.HighWatermark);
+            HandleMissingFirstBatch(request, data.HighWatermark);
             return;
         }
 
@@ -311,7 +311,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
         var start = Math.Min(request.Offset, batches.First?.BaseOffset ?? long.MaxValue);
         if (start > end)
         {
-            if (!await BeginAtAsync(partition, end, start).ConfigureAwait(false))
+            if (!await TryRestartLogAtAsync(partition, end, start).ConfigureAwait(false))
             {
                 return;
             }
@@ -329,7 +329,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
         {
             if (first.NextOffset != end || !Histories.Agree(log, bytes.Span[..first.SizeInBytes], partition.FirstEpoch))
             {
-                _source.Stop(Release(partition), $"The source has lost records that are here: it has others up to offset {end - 1}.");
+                _source.StopFollowing(ReleasePartition(partition), $"The source has lost records that are here: it has others up to offset {end - 1}.");
                 return;
             }
 
@@ -339,7 +339,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
 
         if (NeedsKeyCheck(request, batches, log, end))
         {
-            _source.CheckKeys(Release(partition), _cluster);
+            _source.ScheduleKeyCheck(ReleasePartition(partition), _cluster);
             return;
         }
 
@@ -350,7 +350,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
 
         if (batches.Bytes != 0 || data.LogStartOffset > log.LogStartOffset)
         {
-            var isAppended = await RequestAsync(partition, CreateAppend).ConfigureAwait(false);
+            var isAppended = await TrySendToReplicaAsync(partition, CreateAppend).ConfigureAwait(false);
             if (!isAppended)
             {
                 return;
@@ -378,21 +378,21 @@ internal sealed class SourceFetcher : IAsyncDisposable
 
     /// <summary>Lets the log begin at the source's start. It drops only records that the source has deleted too.</summary>
     /// <returns>False if the partition is given back.</returns>
-    private async Task<bool> BeginAtAsync(MirroredPartition partition, long end, long start)
+    private async Task<bool> TryRestartLogAtAsync(MirroredPartition partition, long end, long start)
     {
         var notice = $"The source has deleted the offsets {end} to {start - 1} before they were copied.";
         if (end > 0 && partition.Replica.Log.Settings.RemoteStorageEnable)
         {
             // A tiered log keeps its own retention, so its records must stay, and its readers would not notice the gap.
-            _source.Stop(Release(partition), notice);
+            _source.StopFollowing(ReleasePartition(partition), notice);
             return false;
         }
 
-        var hasBegun = await RequestAsync(partition, reply => new ReplicaActor.BeginMirrored(partition.LeaderEpoch, start, reply) { EndOffset = end })
+        var hasBegun = await TrySendToReplicaAsync(partition, reply => new ReplicaActor.BeginMirrored(partition.LeaderEpoch, start, reply) { EndOffset = end })
             .ConfigureAwait(false);
         if (hasBegun && end > 0)
         {
-            _source.Notice(partition, notice);
+            _source.ReportNotice(partition, notice);
         }
 
         return hasBegun;
@@ -402,16 +402,16 @@ internal sealed class SourceFetcher : IAsyncDisposable
     /// The response lacks the batch that shows how the source's log joins this one. Either other partitions have filled it, or the source's high
     /// watermark is below the end here: a new leader there raises it soon, and one that has lost the batch shows that with its next record.
     /// </summary>
-    private void WaitForFirstBatch(PartitionRequest request, long sourceEnd)
+    private void HandleMissingFirstBatch(PartitionRequest request, long sourceEnd)
     {
         if (sourceEnd < request.End)
         {
-            _source.Defer(Release(request.Partition), $"The source ends at offset {sourceEnd}, before the records here do, at {request.End}.");
+            _source.RetryLater(ReleasePartition(request.Partition), $"The source ends at offset {sourceEnd}, before the records here do, at {request.End}.");
         }
     }
 
     /// <returns>False if the replica has refused. The partition is given back then.</returns>
-    private async Task<bool> RequestAsync(MirroredPartition partition, Func<TaskCompletionSource<AppendOutcome>, object> createMessage)
+    private async Task<bool> TrySendToReplicaAsync(MirroredPartition partition, Func<TaskCompletionSource<AppendOutcome>, object> createMessage)
     {
         var reply = new TaskCompletionSource<AppendOutcome>(TaskCreationOptions.RunContinuationsAsynchronously);
         partition.Replica.Actor.Tell(createMessage(reply), ActorRefs.NoSender);
@@ -424,7 +424,7 @@ internal sealed class SourceFetcher : IAsyncDisposable
 
         if (outcome.Error != ErrorCode.None)
         {
-            _source.Defer(Release(partition), outcome.Message ?? $"The replica here responds with {outcome.Error}.");
+            _source.RetryLater(ReleasePartition(partition), outcome.Message ?? $"The replica here responds with {outcome.Error}.");
         }
 
         return outcome.Error == ErrorCode.None;

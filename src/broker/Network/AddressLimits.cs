@@ -38,7 +38,7 @@ public sealed class AddressLimits(ConnectionQuota quota, ILoggerFactory logs)
             }
             else if (IPAddress.TryParse(pair[..colon].Trim(), out var address))
             {
-                limits[ClientSocket.TextOf(address)] = limit;
+                limits[ClientSocket.FormatAddress(address)] = limit;
             }
             else
             {
@@ -49,7 +49,7 @@ public sealed class AddressLimits(ConnectionQuota quota, ILoggerFactory logs)
         quota.Change(limits);
         if (names.Count > 0)
         {
-            var resolved = await ResolveAsync(names);
+            var resolved = await ResolveHostNamesAsync(names);
             if (setting == _setting)
             {
                 quota.Change(limits.Concat(resolved).DistinctBy(limit => limit.Key).ToDictionary());
@@ -57,7 +57,7 @@ public sealed class AddressLimits(ConnectionQuota quota, ILoggerFactory logs)
         }
     }
 
-    private async Task<Dictionary<string, int>> ResolveAsync(List<(string Host, int Limit)> names)
+    private async Task<Dictionary<string, int>> ResolveHostNamesAsync(List<(string Host, int Limit)> names)
     {
         var limits = new Dictionary<string, int>();
         foreach (var (host, limit) in names)
@@ -66,7 +66,7 @@ public sealed class AddressLimits(ConnectionQuota quota, ILoggerFactory logs)
             {
                 foreach (var address in await Dns.GetHostAddressesAsync(host))
                 {
-                    limits[ClientSocket.TextOf(address)] = limit;
+                    limits[ClientSocket.FormatAddress(address)] = limit;
                 }
             }
             catch (Exception e) when (e is SocketException or ArgumentException)

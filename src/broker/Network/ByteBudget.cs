@@ -10,15 +10,15 @@ namespace Milena.Network;
 public sealed class ByteBudget(long capacity)
 {
     private readonly Lock _gate = new();
-    private readonly Queue<(long Bytes, TaskCompletionSource Granted)> _new = new();
-    private readonly Queue<(long Bytes, TaskCompletionSource<bool> Granted)> _begun = new();
-    private long _held;
+    private readonly Queue<(long Bytes, TaskCompletionSource Granted)> _newRequests = new();
+    private readonly Queue<(long Bytes, TaskCompletionSource<bool> Granted)> _partialRequests = new();
+    private long _heldBytes;
     private bool _isOverdrawn;
 
     /// <summary>Null until the first wait, so that requests pay nothing for it.</summary>
     private ChangeSignal? _changed;
 
-    public long Held => Interlocked.Read(ref _held);
+    public long Held => Interlocked.Read(ref _heldBytes);
 
     /// <summary>Whether a request waits for memory.</summary>
     public bool IsShort
@@ -27,7 +27,7 @@ public sealed class ByteBudget(long capacity)
         {
             lock (_gate)
             {
-                return _new.Count + _begun.Count > 0;
+                return _newRequests.Count + _partialRequests.Count > 0;
             }
         }
     }
@@ -37,12 +37,12 @@ public sealed class ByteBudget(long capacity)
     {
         lock (_gate)
         {
-            if (_held + bytes > capacity / 2)
+            if (_heldBytes + bytes > capacity / 2)
             {
                 return false;
             }
 
-            ChangeHeld(bytes);
+            AdjustHeldBytes(bytes);
             return true;
         }
     }
@@ -52,7 +52,7 @@ public sealed class ByteBudget(long capacity)
     {
         lock (_gate)
         {
-            ChangeHeld(bytes);
+            AdjustHeldBytes(bytes);
         }
     }
 
@@ -61,14 +61,14 @@ public sealed class ByteBudget(long capacity)
     {
         lock (_gate)
         {
-            if (_new.Count + _begun.Count == 0 && HasCapacityForNew(bytes))
+            if (_newRequests.Count + _partialRequests.Count == 0 && HasCapacityForNew(bytes))
             {
-                ChangeHeld(bytes);
+                AdjustHeldBytes(bytes);
                 return ValueTask.CompletedTask;
             }
 
             var granted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            _new.Enqueue((bytes, granted));
+            _newRequests.Enqueue((bytes, granted));
             _changed?.Notify();
             return new ValueTask(granted.Task);
         }
@@ -82,13 +82,13 @@ public sealed class ByteBudget(long capacity)
     {
         lock (_gate)
         {
-            if (_begun.Count == 0 && TryGrantMore(bytes, out var overdraws))
+            if (_partialRequests.Count == 0 && TryGrantMore(bytes, out var overdraws))
             {
                 return ValueTask.FromResult(overdraws);
             }
 
             var granted = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
-            _begun.Enqueue((bytes, granted));
+            _partialRequests.Enqueue((bytes, granted));
             _changed?.Notify();
             return new ValueTask<bool>(granted.Task);
         }
@@ -99,21 +99,21 @@ public sealed class ByteBudget(long capacity)
     {
         lock (_gate)
         {
-            ChangeHeld(-bytes);
+            AdjustHeldBytes(-bytes);
             if (overdrew)
             {
                 _isOverdrawn = false;
             }
 
-            while (_begun.TryPeek(out var next) && TryGrantMore(next.Bytes, out var overdraws))
+            while (_partialRequests.TryPeek(out var next) && TryGrantMore(next.Bytes, out var overdraws))
             {
-                _begun.Dequeue().Granted.SetResult(overdraws);
+                _partialRequests.Dequeue().Granted.SetResult(overdraws);
             }
 
-            while (_begun.Count == 0 && _new.TryPeek(out var next) && HasCapacityForNew(next.Bytes))
+            while (_partialRequests.Count == 0 && _newRequests.TryPeek(out var next) && HasCapacityForNew(next.Bytes))
             {
-                ChangeHeld(next.Bytes);
-                _new.Dequeue().Granted.SetResult();
+                AdjustHeldBytes(next.Bytes);
+                _newRequests.Dequeue().Granted.SetResult();
             }
         }
     }
@@ -128,25 +128,25 @@ public sealed class ByteBudget(long capacity)
         }
     }
 
-    private void ChangeHeld(long bytes)
+    private void AdjustHeldBytes(long bytes)
     {
-        _held += bytes;
+        _heldBytes += bytes;
         _changed?.Notify();
     }
 
     // A request larger than the capacity is admitted when nothing is held; otherwise it would wait forever.
-    private bool HasCapacityForNew(long bytes) => _held == 0 || _held + bytes <= capacity;
+    private bool HasCapacityForNew(long bytes) => _heldBytes == 0 || _heldBytes + bytes <= capacity;
 
     private bool TryGrantMore(long bytes, out bool overdraws)
     {
-        overdraws = _held + bytes > capacity;
+        overdraws = _heldBytes + bytes > capacity;
         if (overdraws && _isOverdrawn)
         {
             return false;
         }
 
         _isOverdrawn |= overdraws;
-        ChangeHeld(bytes);
+        AdjustHeldBytes(bytes);
         return true;
     }
 }

@@ -17,10 +17,10 @@ internal sealed class ClientSocket : IClientSocket
     private const long NotBlocked = -1;
 
     private readonly Socket _socket;
-    private readonly LoopSocket? _onLoop;
+    private readonly LoopSocket? _loopSocket;
     private readonly TimeProvider _time;
     private long _blockedSince = NotBlocked;
-    private bool _corked;
+    private bool _isCorked;
 
     /// <param name="loop">Null for the portable path, which uses only .NET's own socket calls.</param>
     /// <exception cref="SocketException">The client has already disconnected.</exception>
@@ -28,7 +28,7 @@ internal sealed class ClientSocket : IClientSocket
     {
         _time = time;
         var remote = (IPEndPoint)socket.RemoteEndPoint!;
-        RemoteAddress = TextOf(remote.Address);
+        RemoteAddress = FormatAddress(remote.Address);
         RemotePort = remote.Port;
         _socket = socket;
         // Responses are already batched before they are sent, so Nagle's algorithm would only add delay.
@@ -37,12 +37,12 @@ internal sealed class ClientSocket : IClientSocket
         {
             // Neither the loop nor sendfile may block when the client is slow.
             _socket.Blocking = false;
-            _onLoop = new LoopSocket(socket, loop);
+            _loopSocket = new LoopSocket(socket, loop);
         }
     }
 
     /// <summary>The canonical text of an address: IPv4 looks the same over an IPv4 or a dual-mode socket.</summary>
-    public static string TextOf(IPAddress address) => (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).ToString();
+    public static string FormatAddress(IPAddress address) => (address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address).ToString();
 
     public string RemoteAddress { get; }
 
@@ -61,30 +61,30 @@ internal sealed class ClientSocket : IClientSocket
     public int Available => _socket.Available;
 
     public ValueTask<int> ReceiveAsync(Memory<byte> destination) =>
-        _onLoop?.ReceiveAsync(destination) ?? _socket.ReceiveAsync(destination, SocketFlags.None, CancellationToken.None);
+        _loopSocket?.ReceiveAsync(destination) ?? _socket.ReceiveAsync(destination, SocketFlags.None, CancellationToken.None);
 
     public async ValueTask SendAsync(ReadOnlyMemory<byte> bytes, bool more)
     {
         if (more)
         {
-            Cork(true);
+            SetTcpCork(true);
         }
 
         while (!bytes.IsEmpty)
         {
             var part = bytes[..Math.Min(bytes.Length, MaxSendBytes)];
-            var sending = _onLoop?.SendAsync(part) ?? _socket.SendAsync(part, SocketFlags.None, CancellationToken.None);
-            var sentBytes = sending.IsCompletedSuccessfully ? sending.Result : await BlockedAsync(sending);
+            var sending = _loopSocket?.SendAsync(part) ?? _socket.SendAsync(part, SocketFlags.None, CancellationToken.None);
+            var sentBytes = sending.IsCompletedSuccessfully ? sending.Result : await AwaitBlockedSendAsync(sending);
             bytes = bytes[sentBytes..];
         }
 
         if (!more)
         {
-            Cork(false);
+            SetTcpCork(false);
         }
     }
 
-    public bool CanSendFiles => _onLoop is not null;
+    public bool CanSendFiles => _loopSocket is not null;
 
     public (SendFileResult Sending, int Taken) SendFile(SafeFileHandle file, long position, int length)
     {
@@ -108,10 +108,10 @@ internal sealed class ClientSocket : IClientSocket
     public void Dispose()
     {
         _socket.Dispose();
-        _onLoop?.Dispose();
+        _loopSocket?.Dispose();
     }
 
-    private async ValueTask<int> BlockedAsync(ValueTask<int> sending)
+    private async ValueTask<int> AwaitBlockedSendAsync(ValueTask<int> sending)
     {
         Interlocked.Exchange(ref _blockedSince, _time.GetTimestamp());
         try
@@ -125,12 +125,12 @@ internal sealed class ClientSocket : IClientSocket
     }
 
     // TCP_CORK holds back partial packets. Waking the client for a response's first bytes and again for its last costs more than the bytes do.
-    private void Cork(bool corked)
+    private void SetTcpCork(bool corked)
     {
-        if (corked != _corked && CanSendFiles)
+        if (corked != _isCorked && CanSendFiles)
         {
             _socket.TrySetLinuxTcpOption(LinuxSocket.CorkOption, corked ? 1 : 0);
-            _corked = corked;
+            _isCorked = corked;
         }
     }
 }

@@ -9,17 +9,17 @@ namespace Milena.Network;
 /// </param>
 public sealed class ConnectionQuota(TimeProvider time, Func<string, TimeSpan>? takeOfAddress = null)
 {
-    private static readonly long Second = TimeSpan.TicksPerSecond;
+    private static readonly long WindowTicks = TimeSpan.TicksPerSecond;
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<string, int> _byAddress = [];
-    private readonly ChangeSignal _left = new();
+    private readonly Dictionary<string, int> _connectionsByAddress = [];
+    private readonly ChangeSignal _connectionClosed = new();
     private readonly long _startedAt = time.GetTimestamp();
     private ConnectionLimits _limits = ConnectionLimits.None;
     private IReadOnlyDictionary<string, int> _limitsByAddress = new Dictionary<string, int>();
     private int _total;
-    private long _second;
-    private int _newInSecond;
+    private long _currentWindow;
+    private int _attemptsInWindow;
 
     public void Change(ConnectionLimits limits) => Volatile.Write(ref _limits, limits);
 
@@ -45,20 +45,20 @@ public sealed class ConnectionQuota(TimeProvider time, Func<string, TimeSpan>? t
         lock (_gate)
         {
             var nowTicks = time.GetElapsedTime(_startedAt).Ticks;
-            if (nowTicks / Second != _second)
+            if (nowTicks / WindowTicks != _currentWindow)
             {
-                _second = nowTicks / Second;
-                _newInSecond = 0;
+                _currentWindow = nowTicks / WindowTicks;
+                _attemptsInWindow = 0;
             }
 
-            var isWithinLimit = _newInSecond < max;
-            _newInSecond++;
+            var isWithinLimit = _attemptsInWindow < max;
+            _attemptsInWindow++;
             if (isWithinLimit)
             {
                 return TimeSpan.Zero;
             }
 
-            return TimeSpan.FromTicks(Second - (nowTicks % Second));
+            return TimeSpan.FromTicks(WindowTicks - (nowTicks % WindowTicks));
         }
     }
 
@@ -79,7 +79,7 @@ public sealed class ConnectionQuota(TimeProvider time, Func<string, TimeSpan>? t
         var max = Volatile.Read(ref _limitsByAddress).GetValueOrDefault(address, limits.MaxConnectionsPerAddress);
         lock (_gate)
         {
-            var fromAddress = _byAddress.GetValueOrDefault(address);
+            var fromAddress = _connectionsByAddress.GetValueOrDefault(address);
             if (_total >= limits.MaxConnections && !isBroker)
             {
                 return $"there are {_total} connections already (max.connections, or nearly half of the file descriptors: ulimit -n)";
@@ -91,7 +91,7 @@ public sealed class ConnectionQuota(TimeProvider time, Func<string, TimeSpan>? t
             }
 
             _total++;
-            _byAddress[address] = fromAddress + 1;
+            _connectionsByAddress[address] = fromAddress + 1;
             return null;
         }
     }
@@ -101,16 +101,16 @@ public sealed class ConnectionQuota(TimeProvider time, Func<string, TimeSpan>? t
         lock (_gate)
         {
             _total--;
-            _byAddress[address]--;
-            if (_byAddress[address] == 0)
+            _connectionsByAddress[address]--;
+            if (_connectionsByAddress[address] == 0)
             {
-                _byAddress.Remove(address);
+                _connectionsByAddress.Remove(address);
             }
         }
 
-        _left.Notify();
+        _connectionClosed.Notify();
     }
 
     /// <summary>Completes when <see cref="Total"/> has fallen.</summary>
-    internal Task NextLeave() => _left.Next();
+    internal Task NextLeave() => _connectionClosed.Next();
 }

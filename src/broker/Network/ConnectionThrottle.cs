@@ -6,10 +6,10 @@ public sealed class ConnectionThrottle(TimeProvider time)
     private readonly Lock _gate = new();
 
     // The timestamps at which the pauses end, by API key. Null for most connections, which then take no lock and read no clock.
-    private volatile Dictionary<short, long>? _ends;
+    private volatile Dictionary<short, long>? _pauseEnds;
 
     /// <summary>False until the first pause.</summary>
-    public bool WasPaused => _ends is not null;
+    public bool WasPaused => _pauseEnds is not null;
 
     /// <summary>Starts a pause, unless a longer one is running. It holds even if the client ignores the throttle time in its response.</summary>
     /// <param name="apiKey">The API of the request that has exceeded the quota.</param>
@@ -23,8 +23,8 @@ public sealed class ConnectionThrottle(TimeProvider time)
         var end = time.GetTimestamp() + (long)(duration.TotalSeconds * time.TimestampFrequency);
         lock (_gate)
         {
-            _ends ??= [];
-            _ends[apiKey] = Math.Max(end, _ends.GetValueOrDefault(apiKey, end));
+            _pauseEnds ??= [];
+            _pauseEnds[apiKey] = Math.Max(end, _pauseEnds.GetValueOrDefault(apiKey, end));
         }
     }
 
@@ -32,7 +32,7 @@ public sealed class ConnectionThrottle(TimeProvider time)
     /// <param name="apiKey">Null for the longest pause of all APIs.</param>
     public TimeSpan GetTimeLeft(short? apiKey = null)
     {
-        if (_ends is not { } ends)
+        if (_pauseEnds is not { } ends)
         {
             return TimeSpan.Zero;
         }

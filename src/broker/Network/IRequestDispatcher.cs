@@ -199,7 +199,7 @@ public sealed class ClientConnection(string id, string listenerName, string remo
 
     /// <summary>The client has authenticated.</summary>
     /// <param name="host">Null for the address of the connection.</param>
-    internal void LoggedIn(Principal principal, string? host = null)
+    internal void SetPrincipal(Principal principal, string? host = null)
     {
         _principal = principal;
         _host = host ?? RemoteAddress;

@@ -26,15 +26,15 @@ internal sealed class KafkaConnection : IDisposable
     private readonly RequestReader _requests;
     private readonly Channel<PendingResponse> _responses;
     private readonly CancellationTokenSource _closed = new();
-    private readonly TaskCompletionSource _ending = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly RequestSequencer _order;
+    private readonly TaskCompletionSource _closeRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly RequestSequencer _sequencer;
     private readonly ResponseWriter _writer;
-    private readonly long _begun;
+    private readonly long _connectedAt;
     private long _lastActivity;
     private long _receivedAt;
-    private volatile bool _isOpen;
+    private volatile bool _isHandshakeDone;
     private int _inFlight;
-    private volatile RequestFrame? _arriving;
+    private volatile RequestFrame? _incomingFrame;
 
     public KafkaConnection(
         string id,
@@ -57,12 +57,12 @@ internal sealed class KafkaConnection : IDisposable
         _client.Login = settings.Login is { } login ? new ClientLogin(_client, login, settings.Audit, time) : null;
         _connectionBudget = new ByteBudget(settings.MaxInFlightBytesPerConnection);
         _requests = new RequestReader(_socket.ReceiveAsync, () => _receivedAt = RecordActivity());
-        _order = new RequestSequencer(dispatcher);
-        _writer = new ResponseWriter(_socket, _client, _order, onDiskThread, _log);
+        _sequencer = new RequestSequencer(dispatcher);
+        _writer = new ResponseWriter(_socket, _client, _sequencer, onDiskThread, _log);
         _responses = Channel.CreateBounded<PendingResponse>(
             new BoundedChannelOptions(settings.MaxInFlightRequests) { SingleReader = true, SingleWriter = true });
-        _begun = time.GetTimestamp();
-        _isOpen = socket is not TlsSocket;
+        _connectedAt = time.GetTimestamp();
+        _isHandshakeDone = socket is not TlsSocket;
         RecordActivity();
     }
 
@@ -71,8 +71,8 @@ internal sealed class KafkaConnection : IDisposable
     {
         get
         {
-            var isAuthenticated = _isOpen && _client.Login is null or { IsDone: true };
-            return isAuthenticated ? TimeSpan.Zero : _time.GetElapsedTime(_begun);
+            var isAuthenticated = _isHandshakeDone && _client.Login is null or { IsDone: true };
+            return isAuthenticated ? TimeSpan.Zero : _time.GetElapsedTime(_connectedAt);
         }
     }
 
@@ -80,7 +80,7 @@ internal sealed class KafkaConnection : IDisposable
     public TimeSpan Idle => Volatile.Read(ref _inFlight) > 0 ? _socket.Blocked : TimeSinceActivity;
 
     /// <summary>How long the client has sent nothing in the middle of a request.</summary>
-    public TimeSpan Withholding => _arriving is { IsWaiting: false } ? TimeSinceActivity : TimeSpan.Zero;
+    public TimeSpan Withholding => _incomingFrame is { IsWaiting: false } ? TimeSinceActivity : TimeSpan.Zero;
 
     /// <summary>Requests that were started and not served yet.</summary>
     public int Pending => Volatile.Read(ref _inFlight);
@@ -96,10 +96,10 @@ internal sealed class KafkaConnection : IDisposable
     /// <summary>Runs until either side closes; returns when every started request is served or given up.</summary>
     public async Task RunAsync()
     {
-        var writing = _writer.RunAsync(_responses.Reader, Finished);
+        var writing = _writer.RunAsync(_responses.Reader, CompleteRequest);
         try
         {
-            var closeReason = await OpenAsync();
+            var closeReason = await PerformTlsHandshakeAsync();
             if (closeReason is null)
             {
                 closeReason = await ReadRequestsAsync();
@@ -133,16 +133,16 @@ internal sealed class KafkaConnection : IDisposable
     {
         NetworkLog.Closing(_log, level, _client.Id, _client.RemoteAddress, reason);
         _socket.Shutdown();
-        _ending.TrySetResult();
+        _closeRequested.TrySetResult();
     }
 
     /// <summary>Delays a request while its client is throttled for exceeding a quota.</summary>
-    private async ValueTask WhilePausedAsync()
+    private async ValueTask WaitWhileThrottledAsync()
     {
         var remaining = _client.Throttle.GetTimeLeft();
-        while (remaining > TimeSpan.Zero && !_ending.Task.IsCompleted)
+        while (remaining > TimeSpan.Zero && !_closeRequested.Task.IsCompleted)
         {
-            await _ending.Task.WaitAsync(remaining, _time)
+            await _closeRequested.Task.WaitAsync(remaining, _time)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
             remaining = _client.Throttle.GetTimeLeft();
             // The pause is reported as throttle time, not as time in the queue.
@@ -152,7 +152,7 @@ internal sealed class KafkaConnection : IDisposable
 
     /// <summary>Sets up TLS, where the listener has it.</summary>
     /// <returns>Null when requests may come, else why the connection must be closed.</returns>
-    private async Task<string?> OpenAsync()
+    private async Task<string?> PerformTlsHandshakeAsync()
     {
         if (_socket is TlsSocket tls)
         {
@@ -163,16 +163,16 @@ internal sealed class KafkaConnection : IDisposable
                 {
                     if (_settings.Tls!.PrincipalOf(certificate) is not { } principal)
                     {
-                        return CertificateRejected(
+                        return AuditRejectedCertificate(
                             $"no rule in ssl.principal.mapping.rules makes a user's name of its certificate ({certificate.Subject})");
                     }
 
-                    _client.LoggedIn(principal);
+                    _client.SetPrincipal(principal);
                 }
             }
             catch (InvalidCredentialException e)
             {
-                return CertificateRejected(e.Message);
+                return AuditRejectedCertificate(e.Message);
             }
             catch (AuthenticationException e)
             {
@@ -180,11 +180,11 @@ internal sealed class KafkaConnection : IDisposable
             }
         }
 
-        _isOpen = true;
+        _isHandshakeDone = true;
         return null;
     }
 
-    private string CertificateRejected(string reason)
+    private string AuditRejectedCertificate(string reason)
     {
         _settings.Audit?.Add(new AuditEvent.FailedLogin(_settings.Audit.Now, AuditTrail.KafkaLogin, _client.RemoteAddress, "SSL", reason));
         return reason;
@@ -193,13 +193,13 @@ internal sealed class KafkaConnection : IDisposable
     /// <returns>Null if the client closed the connection or no longer takes responses; otherwise why the connection must be closed.</returns>
     private async Task<string?> ReadRequestsAsync()
     {
-        while (await _requests.HasAsync(sizeof(int)))
+        while (await _requests.TryBufferAsync(sizeof(int)))
         {
-            var size = _requests.TakeSize();
+            var size = _requests.ReadFrameSize();
             var pendingLogin = _client.Login is { IsDone: false } login ? login : null;
             if (pendingLogin is { TakesBareTokens: true })
             {
-                var loginError = await TakeTokenAsync(size, pendingLogin);
+                var loginError = await HandleBareSaslTokenAsync(size, pendingLogin);
                 if (loginError is not null)
                 {
                     return loginError;
@@ -208,12 +208,12 @@ internal sealed class KafkaConnection : IDisposable
                 continue;
             }
 
-            if (RequestRules.RejectionReason(size, GetMaxRequestBytes(pendingLogin)) is { } sizeError)
+            if (RequestRules.CheckFrameSize(size, GetMaxRequestBytes(pendingLogin)) is { } sizeError)
             {
                 return sizeError;
             }
 
-            if (!await _requests.HasAsync(sizeof(short)))
+            if (!await _requests.TryBufferAsync(sizeof(short)))
             {
                 return null;
             }
@@ -221,7 +221,7 @@ internal sealed class KafkaConnection : IDisposable
             if (_client.Throttle.WasPaused)
             {
                 // Wait before the request takes memory that other clients need.
-                await WhilePausedAsync();
+                await WaitWhileThrottledAsync();
             }
 
             var waitsForMemory = !_settings.IsForBrokers && RequestRules.WaitsForMemory(size, _requests.PeekApiKey());
@@ -230,19 +230,19 @@ internal sealed class KafkaConnection : IDisposable
             var started = false;
             try
             {
-                _arriving = frame;
+                _incomingFrame = frame;
                 if (!await _requests.FillAsync(frame))
                 {
                     return null;
                 }
 
-                _arriving = null;
-                if (!RequestRules.TryOpen(frame, _client, _dispatcher, out var context, out var request, out var reason))
+                _incomingFrame = null;
+                if (!RequestRules.TryDecodeFrame(frame, _client, _dispatcher, out var context, out var request, out var reason))
                 {
                     return reason;
                 }
 
-                if (_client.Login?.RejectionReason(context.ApiKey) is { } rejected)
+                if (_client.Login?.GetRejectionReason(context.ApiKey) is { } rejected)
                 {
                     return rejected;
                 }
@@ -252,11 +252,11 @@ internal sealed class KafkaConnection : IDisposable
                     _client.WakeUp();
                 }
 
-                await _order.StartAsync(context.ApiKey);
+                await _sequencer.StartAsync(context.ApiKey);
                 if (_client.Throttle.WasPaused)
                 {
                     // An earlier request may have exceeded a quota while this one waited for its turn.
-                    await WhilePausedAsync();
+                    await WaitWhileThrottledAsync();
                 }
 
                 var response = StartRequest(context, request);
@@ -267,7 +267,7 @@ internal sealed class KafkaConnection : IDisposable
                 }
                 else
                 {
-                    await RespondToUnknownAsync(context, response);
+                    await RespondBeforeLoginAsync(context, response);
                     if (context.CloseReason is not null)
                     {
                         // Ignore later requests: a connection gets one attempt at a password. The failure is logged with the response.
@@ -313,7 +313,7 @@ internal sealed class KafkaConnection : IDisposable
     }
 
     /// <summary>Serves a client that has not logged in, and waits: what the client may send next depends on this response.</summary>
-    private async Task RespondToUnknownAsync(RequestContext context, ValueTask<IResponseMessage?> response)
+    private async Task RespondBeforeLoginAsync(RequestContext context, ValueTask<IResponseMessage?> response)
     {
         var result = response.AsTask();
         await _responses.Writer.WriteAsync(new PendingResponse(context, new ValueTask<IResponseMessage?>(result)));
@@ -322,7 +322,7 @@ internal sealed class KafkaConnection : IDisposable
 
     /// <summary>Handles a SASL token that has no Kafka header. Its response has no header either, and a failed login gets no response.</summary>
     /// <returns>Why the connection must be closed; null if it stays open.</returns>
-    private async Task<string?> TakeTokenAsync(int size, ClientLogin login)
+    private async Task<string?> HandleBareSaslTokenAsync(int size, ClientLogin login)
     {
         if (size < 0 || size > login.MaxRequestBytes)
         {
@@ -343,7 +343,7 @@ internal sealed class KafkaConnection : IDisposable
             return context.CloseReason;
         }
 
-        await _order.StartAsync(context.ApiKey);
+        await _sequencer.StartAsync(context.ApiKey);
         Interlocked.Increment(ref _inFlight);
         await _responses.Writer.WriteAsync(new PendingResponse(context, ValueTask.FromResult<IResponseMessage?>(response)));
         return null;
@@ -357,7 +357,7 @@ internal sealed class KafkaConnection : IDisposable
         return now;
     }
 
-    private void Finished(PendingResponse response)
+    private void CompleteRequest(PendingResponse response)
     {
         response.Context.ReleaseBytes();
         Interlocked.Decrement(ref _inFlight);

@@ -20,7 +20,7 @@ public sealed class KafkaListener : IAsyncDisposable
     private static readonly TimeSpan AcceptRetryInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>How long a client may leave a request unfinished while others wait for the memory that it takes.</summary>
-    private static readonly TimeSpan WithholdingTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan StalledRequestTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>How long a client may take to set up TLS and to log in.</summary>
     private static readonly TimeSpan LoginTimeout = TimeSpan.FromSeconds(30);
@@ -43,9 +43,9 @@ public sealed class KafkaListener : IAsyncDisposable
     private readonly ListeningSockets _listener;
     private readonly ConcurrentDictionary<string, (KafkaConnection Connection, Task Running)> _connections = new();
     private readonly CancellationTokenSource _stopping = new();
-    private readonly ITimer _check;
+    private readonly ITimer _checkTimer;
     private long _connectionCount;
-    private Task _accepting = Task.CompletedTask;
+    private Task _acceptLoop = Task.CompletedTask;
 
     private KafkaListener(
         string name,
@@ -68,7 +68,7 @@ public sealed class KafkaListener : IAsyncDisposable
         _time = time;
         _log = log;
         _rejections = new RejectionLog(name, time, log);
-        _check = time.CreateTimer(_ => Check(), null, CheckInterval, CheckInterval);
+        _checkTimer = time.CreateTimer(_ => RunPeriodicChecks(), null, CheckInterval, CheckInterval);
     }
 
     /// <summary>The address that is bound, with the port that was chosen where port 0 was asked for.</summary>
@@ -100,9 +100,9 @@ public sealed class KafkaListener : IAsyncDisposable
     /// </summary>
     public void Open()
     {
-        _accepting = SupervisedLoop.Restarts((error, pause) => NetworkLog.AcceptFailed(_log, error, _name, pause))
+        _acceptLoop = SupervisedLoop.Restarts((error, pause) => NetworkLog.AcceptFailed(_log, error, _name, pause))
             .WithBackoff(AcceptRetryInterval, AcceptRetryInterval, _time)
-            .RunAsync(AcceptAsync, _stopping.Token);
+            .RunAsync(AcceptConnectionsAsync, _stopping.Token);
     }
 
     /// <summary>
@@ -111,19 +111,19 @@ public sealed class KafkaListener : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        await _check.DisposeAsync();
-        await _accepting;
+        await _checkTimer.DisposeAsync();
+        await _acceptLoop;
         _listener.Dispose();
         foreach (var (connection, _) in _connections.Values)
         {
             connection.Close("its listener closes");
         }
 
-        await EndAsync();
+        await WaitForConnectionsToEndAsync();
         _stopping.Dispose();
     }
 
-    private async Task EndAsync()
+    private async Task WaitForConnectionsToEndAsync()
     {
         try
         {
@@ -138,7 +138,7 @@ public sealed class KafkaListener : IAsyncDisposable
         }
     }
 
-    private async Task AcceptAsync()
+    private async Task AcceptConnectionsAsync()
     {
         var reserve = _settings.IsForBrokers ? DescriptorReserve.Minimum : DescriptorReserve.Full;
         while (!_stopping.IsCancellationRequested)
@@ -147,9 +147,9 @@ public sealed class KafkaListener : IAsyncDisposable
             {
                 await DescriptorReserve.RestoreAsync(reserve, _stopping.Token);
                 var socket = await _listener.AcceptAsync(_stopping.Token);
-                if (_settings.IsForBrokers || await HasPlaceAsync())
+                if (_settings.IsForBrokers || await TryWaitForRateLimitAsync())
                 {
-                    Start(socket);
+                    StartConnection(socket);
                 }
                 else
                 {
@@ -158,7 +158,7 @@ public sealed class KafkaListener : IAsyncDisposable
             }
             catch (SocketException e) when (e.SocketErrorCode is SocketError.TooManyOpenSockets or SocketError.NoBufferSpaceAvailable)
             {
-                _rejections.CannotAccept(e.Message);
+                _rejections.ReportAcceptFailure(e.Message);
                 await Task.Delay(AcceptRetryInterval, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (SocketException e)
@@ -171,12 +171,12 @@ public sealed class KafkaListener : IAsyncDisposable
 
     /// <summary>Waits while new connections exceed the rate limit. Later ones wait in the listen backlog meanwhile.</summary>
     /// <returns>False when the node stops.</returns>
-    private async ValueTask<bool> HasPlaceAsync()
+    private async ValueTask<bool> TryWaitForRateLimitAsync()
     {
         var wait = _quota.TakePlaceInSecond();
         while (wait > TimeSpan.Zero)
         {
-            _rejections.SlowingDown();
+            _rejections.ReportRateLimit();
             await Task.Delay(wait, _time, _stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (_stopping.IsCancellationRequested)
             {
@@ -189,9 +189,9 @@ public sealed class KafkaListener : IAsyncDisposable
         return true;
     }
 
-    private void Start(Socket accepted)
+    private void StartConnection(Socket accepted)
     {
-        var client = Take(accepted);
+        var client = CreateClientSocket(accepted);
         if (client is null)
         {
             return;
@@ -201,7 +201,7 @@ public sealed class KafkaListener : IAsyncDisposable
         var remote = socket.RemoteAddress;
         if (_quota.TryEnter(remote, _settings.IsForBrokers) is { } error)
         {
-            _rejections.Rejected(remote, error);
+            _rejections.ReportRejection(remote, error);
             socket.Dispose();
             return;
         }
@@ -212,12 +212,12 @@ public sealed class KafkaListener : IAsyncDisposable
 
         // The connection must not run before it is in the table, because it removes its entry when it ends.
         var registered = new TaskCompletionSource();
-        var running = RunAsync(id, connection, loop, remote, registered.Task);
+        var running = RunConnectionAsync(id, connection, loop, remote, registered.Task);
         _connections[id] = (connection, running);
         registered.SetResult();
     }
 
-    private (IClientSocket Socket, EventLoop? Loop)? Take(Socket accepted)
+    private (IClientSocket Socket, EventLoop? Loop)? CreateClientSocket(Socket accepted)
     {
         try
         {
@@ -252,7 +252,7 @@ public sealed class KafkaListener : IAsyncDisposable
         }
     }
 
-    private async Task RunAsync(string id, KafkaConnection connection, EventLoop? loop, string remote, Task registered)
+    private async Task RunConnectionAsync(string id, KafkaConnection connection, EventLoop? loop, string remote, Task registered)
     {
         await registered;
         try
@@ -273,13 +273,13 @@ public sealed class KafkaListener : IAsyncDisposable
         }
     }
 
-    private void Check()
+    private void RunPeriodicChecks()
     {
-        _rejections.ReportRest();
-        CloseIdle();
+        _rejections.ReportSuppressedRejections();
+        CloseTimedOutConnections();
     }
 
-    private void CloseIdle()
+    private void CloseTimedOutConnections()
     {
         var isMemoryShort = _budget.IsShort;
         foreach (var (connection, _) in _connections.Values)
@@ -292,10 +292,10 @@ public sealed class KafkaListener : IAsyncDisposable
             {
                 connection.Close($"it has not set up TLS, or not authenticated, within {LoginTimeout}", LogLevel.Warning);
             }
-            else if (isMemoryShort && connection.Withholding > WithholdingTimeout)
+            else if (isMemoryShort && connection.Withholding > StalledRequestTimeout)
             {
                 connection.Close(
-                    $"nothing came of the rest of a request for {WithholdingTimeout}, and others wait for the memory that it takes",
+                    $"nothing came of the rest of a request for {StalledRequestTimeout}, and others wait for the memory that it takes",
                     LogLevel.Warning);
             }
         }

@@ -20,10 +20,10 @@ internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Fun
     /// Records of at least this size are sent with sendfile. Smaller ones are cheaper to copy into the same send as the bytes around them
     /// (<c>FetchResponseBenchmarks</c>: with 64 KiB copying is faster, with 256 KiB it is slower).
     /// </summary>
-    private const int MinFileBytes = 128 * 1024;
+    private const int MinSendFileBytes = 128 * 1024;
 
     /// <summary>The limit for one sendfile call. It bounds how long a consumer of old records occupies a disk thread.</summary>
-    private const int MaxFileBytes = 1024 * 1024;
+    private const int MaxSendFileBytes = 1024 * 1024;
 
     /// <summary>When sendfile would block, this many bytes go through a plain send, which completes when the socket has space again.</summary>
     private const int WaitBytes = 4 * 1024;
@@ -32,14 +32,14 @@ internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Fun
     public async ValueTask WriteAsync(IRecordsSource source)
     {
         var sent = 0;
-        if (source.Length >= MinFileBytes)
+        if (source.Length >= MinSendFileBytes)
         {
             sent = await SendFromFileAsync(source);
         }
 
         while (sent < source.Length)
         {
-            sent += await ReadAsync(source, sent, ChunkBytes);
+            sent += await ReadIntoBufferAsync(source, sent, ChunkBytes);
             if (buffer.Count > ChunkBytes)
             {
                 await buffer.FlushAsync(more: true);
@@ -59,7 +59,7 @@ internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Fun
         var sent = 0;
         while (sent < source.Length && source.TryGetFile(out var file, out var position))
         {
-            var length = Math.Min(source.Length - sent, MaxFileBytes);
+            var length = Math.Min(source.Length - sent, MaxSendFileBytes);
             SendFileResult result;
             int sentBytes;
             if (CachedFile.Holds(file, position + sent, length))
@@ -68,7 +68,7 @@ internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Fun
             }
             else
             {
-                (result, sentBytes) = await SendFromDiskAsync(file, position + sent, length);
+                (result, sentBytes) = await SendOnDiskThreadAsync(file, position + sent, length);
             }
 
             source.ReleaseFile();
@@ -80,7 +80,7 @@ internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Fun
                     sent += sentBytes;
                     break;
                 default:
-                    sent += await ReadAsync(source, sent, WaitBytes);
+                    sent += await ReadIntoBufferAsync(source, sent, WaitBytes);
                     await buffer.FlushAsync(more: true);
                     break;
             }
@@ -89,14 +89,14 @@ internal sealed class RecordsWriter(IClientSocket socket, SendBuffer buffer, Fun
         return sent;
     }
 
-    private async Task<(SendFileResult Sending, int Taken)> SendFromDiskAsync(SafeFileHandle file, long position, int length)
+    private async Task<(SendFileResult Sending, int Taken)> SendOnDiskThreadAsync(SafeFileHandle file, long position, int length)
     {
         (SendFileResult, int) result = default;
         await onDiskThread(() => result = socket.SendFile(file, position, length));
         return result;
     }
 
-    private async ValueTask<int> ReadAsync(IRecordsSource source, int position, int maxBytes)
+    private async ValueTask<int> ReadIntoBufferAsync(IRecordsSource source, int position, int maxBytes)
     {
         var destination = buffer.GetMemory(Math.Min(maxBytes, source.Length - position));
         var read = await RecordsReader.ReadAsync(source, position, destination, onDiskThread);

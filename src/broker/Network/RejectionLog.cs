@@ -12,53 +12,53 @@ internal sealed class RejectionLog(string listener, TimeProvider time, ILogger l
     private long? _rejectionLoggedAt;
     private long? _waitLoggedAt;
     private long? _failureLoggedAt;
-    private int _unreported;
-    private (string Address, string Reason) _last;
+    private int _suppressedCount;
+    private (string Address, string Reason) _lastSuppressed;
 
-    public void Rejected(string address, string reason)
+    public void ReportRejection(string address, string reason)
     {
         lock (_gate)
         {
-            if (_unreported == 0 && IsDue(ref _rejectionLoggedAt))
+            if (_suppressedCount == 0 && TryStartInterval(ref _rejectionLoggedAt))
             {
                 NetworkLog.Refused(log, listener, address, reason);
                 return;
             }
 
-            _unreported++;
-            _last = (address, reason);
+            _suppressedCount++;
+            _lastSuppressed = (address, reason);
         }
     }
 
     /// <summary>Logs how many connections were refused since the last line, if a line is due. Call it every few seconds.</summary>
-    public void ReportRest()
+    public void ReportSuppressedRejections()
     {
         lock (_gate)
         {
-            if (_unreported > 0 && IsDue(ref _rejectionLoggedAt))
+            if (_suppressedCount > 0 && TryStartInterval(ref _rejectionLoggedAt))
             {
-                NetworkLog.RefusedMore(log, listener, _unreported, _last.Address, _last.Reason);
-                _unreported = 0;
+                NetworkLog.RefusedMore(log, listener, _suppressedCount, _lastSuppressed.Address, _lastSuppressed.Reason);
+                _suppressedCount = 0;
             }
         }
     }
 
-    public void SlowingDown()
+    public void ReportRateLimit()
     {
         lock (_gate)
         {
-            if (IsDue(ref _waitLoggedAt))
+            if (TryStartInterval(ref _waitLoggedAt))
             {
                 NetworkLog.SlowingDown(log, listener);
             }
         }
     }
 
-    public void CannotAccept(string reason)
+    public void ReportAcceptFailure(string reason)
     {
         lock (_gate)
         {
-            if (IsDue(ref _failureLoggedAt))
+            if (TryStartInterval(ref _failureLoggedAt))
             {
                 NetworkLog.CannotAccept(log, listener, reason);
             }
@@ -66,7 +66,7 @@ internal sealed class RejectionLog(string listener, TimeProvider time, ILogger l
     }
 
     /// <param name="loggedAt">When this kind of line was last logged. Set to now if the result is true.</param>
-    private bool IsDue(ref long? loggedAt)
+    private bool TryStartInterval(ref long? loggedAt)
     {
         if (loggedAt is { } last && time.GetElapsedTime(last) < Interval)
         {

@@ -20,13 +20,13 @@ internal sealed class RequestFrame(int size, ByteBudget connection, ByteBudget m
     public const int SmallestSize = 4 * 1024;
 
     private byte[] _array = [];
-    private int _taken;
-    private int _filled;
+    private int _reservedBytes;
+    private int _receivedBytes;
     private bool _overdraws;
     private volatile bool _isWaiting;
-    private int _holders = 1;
+    private int _referenceCount = 1;
 
-    public bool IsComplete => _filled == size;
+    public bool IsComplete => _receivedBytes == size;
 
     /// <summary>The frame is waiting for memory, not for the client.</summary>
     public bool IsWaiting => _isWaiting;
@@ -35,33 +35,33 @@ internal sealed class RequestFrame(int size, ByteBudget connection, ByteBudget m
     public Memory<byte> Bytes => _array.AsMemory(0, size);
 
     /// <summary>The space for the next bytes; never more than the frame still needs.</summary>
-    public Memory<byte> Free => _array.AsMemory(_filled, _taken - _filled);
+    public Memory<byte> Free => _array.AsMemory(_receivedBytes, _reservedBytes - _receivedBytes);
 
     /// <summary>So many bytes have been put into <see cref="Free"/>.</summary>
-    public void Advance(int bytes) => _filled += bytes;
+    public void Advance(int bytes) => _receivedBytes += bytes;
 
     /// <summary>Completes when <see cref="Free"/> has space again. To be called when it has none, and the frame is not complete.</summary>
-    public ValueTask EnsureCapacityAsync() => _taken == 0 ? BeginAsync() : GrowAsync();
+    public ValueTask EnsureCapacityAsync() => _reservedBytes == 0 ? AllocateBufferAsync() : GrowBufferAsync();
 
     /// <summary>Adds a user of the bytes, which must dispose the frame when it is done.</summary>
     public RequestFrame Hold()
     {
-        Interlocked.Increment(ref _holders);
+        Interlocked.Increment(ref _referenceCount);
         return this;
     }
 
     public void Dispose()
     {
-        if (Interlocked.Decrement(ref _holders) == 0)
+        if (Interlocked.Decrement(ref _referenceCount) == 0)
         {
-            Return(_array);
+            ReturnToPool(_array);
             _array = [];
-            memory.Release(_taken, _overdraws);
+            memory.Release(_reservedBytes, _overdraws);
             connection.Release(size);
         }
     }
 
-    private async ValueTask BeginAsync()
+    private async ValueTask AllocateBufferAsync()
     {
         var initialBytes = Math.Min(size, isTrusted ? TrustedSize : SmallestSize);
         if (!memory.TryTakeOfPlenty(initialBytes))
@@ -80,13 +80,13 @@ internal sealed class RequestFrame(int size, ByteBudget connection, ByteBudget m
         }
 
         // Set this first, so that Dispose returns the bytes to the budget even if renting the array fails.
-        _taken = initialBytes;
+        _reservedBytes = initialBytes;
         _array = BytePool.Rent(initialBytes);
     }
 
-    private async ValueTask GrowAsync()
+    private async ValueTask GrowBufferAsync()
     {
-        var extraBytes = Math.Min(size - _taken, _taken);
+        var extraBytes = Math.Min(size - _reservedBytes, _reservedBytes);
         if (waits && !_overdraws)
         {
             _isWaiting = true;
@@ -98,14 +98,14 @@ internal sealed class RequestFrame(int size, ByteBudget connection, ByteBudget m
             memory.Take(extraBytes);
         }
 
-        _taken += extraBytes;
-        var larger = BytePool.Rent(_taken);
-        _array.AsSpan(0, _filled).CopyTo(larger);
-        Return(_array);
+        _reservedBytes += extraBytes;
+        var larger = BytePool.Rent(_reservedBytes);
+        _array.AsSpan(0, _receivedBytes).CopyTo(larger);
+        ReturnToPool(_array);
         _array = larger;
     }
 
-    private static void Return(byte[] array)
+    private static void ReturnToPool(byte[] array)
     {
         if (array.Length > 0)
         {

@@ -11,52 +11,52 @@ internal sealed class RequestReader(Func<Memory<byte>, ValueTask<int>> receive, 
     /// <remarks>A frame's first array must take all of it.</remarks>
     public const int AheadBytes = RequestFrame.SmallestSize;
 
-    private readonly byte[] _ahead = new byte[AheadBytes];
-    private int _from;
-    private int _to;
+    private readonly byte[] _readAheadBuffer = new byte[AheadBytes];
+    private int _bufferStart;
+    private int _bufferEnd;
 
     /// <returns>True when that many bytes, a few at most, are buffered; false if the client closed first.</returns>
-    public ValueTask<bool> HasAsync(int bytes) => _to - _from >= bytes ? ValueTask.FromResult(true) : ReadAheadAsync(bytes);
+    public ValueTask<bool> TryBufferAsync(int bytes) => _bufferEnd - _bufferStart >= bytes ? ValueTask.FromResult(true) : ReadAheadAsync(bytes);
 
     private async ValueTask<bool> ReadAheadAsync(int bytes)
     {
-        while (_to - _from < bytes)
+        while (_bufferEnd - _bufferStart < bytes)
         {
-            _ahead.AsSpan(_from.._to).CopyTo(_ahead);
-            _to -= _from;
-            _from = 0;
-            var read = await receive(_ahead.AsMemory(_to));
+            _readAheadBuffer.AsSpan(_bufferStart.._bufferEnd).CopyTo(_readAheadBuffer);
+            _bufferEnd -= _bufferStart;
+            _bufferStart = 0;
+            var read = await receive(_readAheadBuffer.AsMemory(_bufferEnd));
             onProgress();
             if (read == 0)
             {
                 return false;
             }
 
-            _to += read;
+            _bufferEnd += read;
         }
 
         return true;
     }
 
-    /// <returns>The size of the next frame. <see cref="HasAsync"/> must have confirmed its bytes.</returns>
-    public int TakeSize()
+    /// <returns>The size of the next frame. <see cref="TryBufferAsync"/> must have confirmed its bytes.</returns>
+    public int ReadFrameSize()
     {
-        var size = BinaryPrimitives.ReadInt32BigEndian(_ahead.AsSpan(_from));
-        _from += sizeof(int);
+        var size = BinaryPrimitives.ReadInt32BigEndian(_readAheadBuffer.AsSpan(_bufferStart));
+        _bufferStart += sizeof(int);
         return size;
     }
 
     /// <returns>The frame's API key, without consuming it. Its bytes must be buffered too.</returns>
-    public short PeekApiKey() => BinaryPrimitives.ReadInt16BigEndian(_ahead.AsSpan(_from));
+    public short PeekApiKey() => BinaryPrimitives.ReadInt16BigEndian(_readAheadBuffer.AsSpan(_bufferStart));
 
     /// <returns>False when the client has closed before the frame's end.</returns>
     public async ValueTask<bool> FillAsync(RequestFrame frame)
     {
         await EnsureCapacityAsync(frame);
-        var bufferedBytes = Math.Min(_to - _from, frame.Free.Length);
-        _ahead.AsSpan(_from, bufferedBytes).CopyTo(frame.Free.Span);
+        var bufferedBytes = Math.Min(_bufferEnd - _bufferStart, frame.Free.Length);
+        _readAheadBuffer.AsSpan(_bufferStart, bufferedBytes).CopyTo(frame.Free.Span);
         frame.Advance(bufferedBytes);
-        _from += bufferedBytes;
+        _bufferStart += bufferedBytes;
         while (!frame.IsComplete)
         {
             if (frame.Free.IsEmpty)

@@ -32,7 +32,7 @@ internal static class RequestRules
     /// <param name="size">The size that the frame announces.</param>
     /// <param name="maxBytes">The largest size that the client may send now.</param>
     /// <returns>Null if the size is accepted; otherwise why the connection must be closed.</returns>
-    public static string? RejectionReason(int size, int maxBytes)
+    public static string? CheckFrameSize(int size, int maxBytes)
     {
         if (size >= MinFrameBytes && size <= maxBytes)
         {
@@ -62,7 +62,7 @@ internal static class RequestRules
 
     /// <param name="request">Null for an ApiVersions request of an unsupported version, which gets a special response.</param>
     /// <param name="reason">Why the connection must be closed.</param>
-    public static bool TryOpen(
+    public static bool TryDecodeFrame(
         RequestFrame frame, ClientConnection client, IRequestDispatcher dispatcher,
         [NotNullWhen(true)] out RequestContext? context, out IRequestMessage? request, [NotNullWhen(false)] out string? reason)
     {

@@ -4,32 +4,32 @@ namespace Milena.Network;
 /// <remarks>One reader starts requests, one writer takes their responses. A client that waits for each response never waits here.</remarks>
 internal sealed class RequestSequencer(IRequestDispatcher dispatcher)
 {
-    private int _pending;
+    private int _pendingCount;
     private short _lastApiKey;
     private TaskCompletionSource? _allResponded;
 
     /// <summary>Completes when the next request may start, which then counts as started.</summary>
     public async ValueTask StartAsync(short apiKey)
     {
-        if (Volatile.Read(ref _pending) > 0 && !dispatcher.MayOverlap(_lastApiKey, apiKey))
+        if (Volatile.Read(ref _pendingCount) > 0 && !dispatcher.MayOverlap(_lastApiKey, apiKey))
         {
             var allResponded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             Interlocked.Exchange(ref _allResponded, allResponded);
             // Check again: the last response may have come before the waiter was published.
-            if (Volatile.Read(ref _pending) > 0)
+            if (Volatile.Read(ref _pendingCount) > 0)
             {
                 await allResponded.Task;
             }
         }
 
         _lastApiKey = apiKey;
-        Interlocked.Increment(ref _pending);
+        Interlocked.Increment(ref _pendingCount);
     }
 
     /// <summary>The oldest pending request has its response, or will never get one.</summary>
     public void OnResponse()
     {
-        if (Interlocked.Decrement(ref _pending) == 0)
+        if (Interlocked.Decrement(ref _pendingCount) == 0)
         {
             Interlocked.Exchange(ref _allResponded, null)?.SetResult();
         }

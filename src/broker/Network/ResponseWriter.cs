@@ -13,11 +13,11 @@ internal sealed class ResponseWriter(
     IClientSocket socket, ClientConnection client, RequestSequencer order, Func<Action, Task> onDiskThread, ILogger log)
 {
     /// <summary>Responses are gathered up to this size while the next one is ready.</summary>
-    private const int GatheredBytes = 128 * 1024;
+    private const int FlushThresholdBytes = 128 * 1024;
 
     private readonly SendBuffer _buffer = new(socket);
-    private RecordsWriter? _records;
-    private bool _broken;
+    private RecordsWriter? _recordsWriter;
+    private bool _isClosed;
     private volatile short _awaitedApiKey;
 
     /// <summary>The API of the request whose response is awaited now, or was awaited last.</summary>
@@ -63,35 +63,35 @@ internal sealed class ResponseWriter(
 
                 using (message as IDisposable)
                 {
-                    if (message is not null && !_broken)
+                    if (message is not null && !_isClosed)
                     {
-                        await WriteAsync(pending, message);
+                        await WriteResponseAsync(pending, message);
                     }
                 }
 
                 // The next responses may be in the loop's queue already. Letting them complete saves a send for each.
-                if (!_broken && EventLoop.OfThread is not null && IsNextResponsePending(responses))
+                if (!_isClosed && EventLoop.OfThread is not null && IsNextResponsePending(responses))
                 {
                     await Task.Yield();
                 }
 
                 // Check this after a request without a response too: earlier responses may still be buffered because of it.
-                if (!_broken && ShouldFlush(pending, responses))
+                if (!_isClosed && ShouldFlush(pending, responses))
                 {
                     await _buffer.FlushAsync();
                 }
 
-                if (!_broken && pending.Context.CloseReason is { } reason)
+                if (!_isClosed && pending.Context.CloseReason is { } reason)
                 {
                     // Only a failed login is a warning for the operator. Other clients get the error in their response.
                     var level = client.Login is { IsDone: false } ? LogLevel.Warning : LogLevel.Information;
                     NetworkLog.Closing(log, level, client.Id, client.RemoteAddress, reason);
-                    End();
+                    CloseConnection();
                 }
             }
             catch (Exception e)
             {
-                Break(e, pending);
+                CloseAfterFailure(e, pending);
             }
             finally
             {
@@ -101,17 +101,17 @@ internal sealed class ResponseWriter(
     }
 
     private bool ShouldFlush(in PendingResponse current, ChannelReader<PendingResponse> responses) =>
-        _buffer.Count > GatheredBytes || current.Context.CloseReason is not null || !NextIsReady(responses);
+        _buffer.Count > FlushThresholdBytes || current.Context.CloseReason is not null || !IsNextResponseReady(responses);
 
     private static bool IsNextResponsePending(ChannelReader<PendingResponse> responses) =>
         responses.TryPeek(out var next) && !next.Response.IsCompleted;
 
     // A failed response does not count as ready: it closes the connection, and the buffered responses would be lost.
-    private static bool NextIsReady(ChannelReader<PendingResponse> responses) =>
+    private static bool IsNextResponseReady(ChannelReader<PendingResponse> responses) =>
         responses.TryPeek(out var next) && next.Response.IsCompletedSuccessfully;
 
     /// <summary>Closes the connection, because no response can follow a missing or partial one.</summary>
-    private void Break(Exception cause, PendingResponse pending)
+    private void CloseAfterFailure(Exception cause, PendingResponse pending)
     {
         switch (cause)
         {
@@ -130,16 +130,16 @@ internal sealed class ResponseWriter(
                 break;
         }
 
-        End();
+        CloseConnection();
     }
 
-    private void End()
+    private void CloseConnection()
     {
-        _broken = true;
+        _isClosed = true;
         socket.Shutdown();
     }
 
-    private async ValueTask WriteAsync(PendingResponse pending, IResponseMessage message)
+    private async ValueTask WriteResponseAsync(PendingResponse pending, IResponseMessage message)
     {
         if (pending.Context.ApiVersion == ClientLogin.BareVersion && message is SaslAuthenticateResponse token)
         {
@@ -157,8 +157,8 @@ internal sealed class ResponseWriter(
         {
             _buffer.Write(encoded.Written.Span[position..attachment.Position]);
             position = attachment.Position;
-            _records ??= new RecordsWriter(socket, _buffer, onDiskThread);
-            await _records.WriteAsync(attachment.Source);
+            _recordsWriter ??= new RecordsWriter(socket, _buffer, onDiskThread);
+            await _recordsWriter.WriteAsync(attachment.Source);
         }
 
         _buffer.Write(encoded.Written.Span[position..]);

@@ -25,7 +25,7 @@ internal sealed class SendBuffer(IClientSocket socket) : IDisposable
         {
             var larger = BytePool.Rent(Math.Max(Count + size, 2 * Count));
             _array.AsSpan(0, Count).CopyTo(larger);
-            Release();
+            ReturnArrayToPool();
             _array = larger;
         }
 
@@ -40,12 +40,12 @@ internal sealed class SendBuffer(IClientSocket socket) : IDisposable
         // Send even an empty buffer: this uncorks the socket and releases a partial packet.
         await socket.SendAsync(_array.AsMemory(0, Count), more);
         Count = 0;
-        Release();
+        ReturnArrayToPool();
     }
 
-    public void Dispose() => Release();
+    public void Dispose() => ReturnArrayToPool();
 
-    private void Release()
+    private void ReturnArrayToPool()
     {
         if (_array.Length > 0)
         {

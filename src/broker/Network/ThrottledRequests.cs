@@ -16,13 +16,13 @@ internal sealed class ThrottledRequests<TRequest>(ClientConnection client, Actio
 
     public void StartWhenAllowed(short apiKey, TRequest request)
     {
-        if (!client.Throttle.WasPaused || !TryHoldBack(apiKey, request))
+        if (!client.Throttle.WasPaused || !TryDelayRequest(apiKey, request))
         {
             start(request);
         }
     }
 
-    private bool TryHoldBack(short apiKey, TRequest request)
+    private bool TryDelayRequest(short apiKey, TRequest request)
     {
         lock (_gate)
         {
@@ -33,12 +33,12 @@ internal sealed class ThrottledRequests<TRequest>(ClientConnection client, Actio
             }
 
             _lastStarts[apiKey] = SupervisedLoop.Ends(error => fail(request, error))
-                .RunAsync(() => StartLaterAsync(previous, apiKey, request), CancellationToken.None);
+                .RunAsync(() => StartAfterPauseAsync(previous, apiKey, request), CancellationToken.None);
             return true;
         }
     }
 
-    private async Task StartLaterAsync(Task previous, short apiKey, TRequest request)
+    private async Task StartAfterPauseAsync(Task previous, short apiKey, TRequest request)
     {
         // Yield, so that no handler runs under the lock.
         await previous.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);

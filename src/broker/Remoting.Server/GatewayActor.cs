@@ -12,16 +12,16 @@ public sealed class GatewayActor : ReceiveActor
 
     private readonly GatewayServices _services;
     private readonly SessionSettings _settings;
-    private readonly Dictionary<IActorRef, IActorRef> _sessions = [];
-    private IActorRef? _drains;
-    private long _opened;
+    private readonly Dictionary<IActorRef, IActorRef> _sessionsByClient = [];
+    private IActorRef? _drainRequester;
+    private long _lastSessionNumber;
 
     public GatewayActor(GatewayServices services, SessionSettings settings)
     {
         _services = services;
         _settings = settings;
-        Receive<OpenSession>(Open);
-        Receive<Terminated>(ended => Ended(ended.ActorRef));
+        Receive<OpenSession>(HandleOpenSession);
+        Receive<Terminated>(ended => OnSessionTerminated(ended.ActorRef));
         Receive<Drain>(_ => DrainSessions());
         Receive<ISessionMessage>(_ => { });
     }
@@ -42,32 +42,32 @@ public sealed class GatewayActor : ReceiveActor
 
     protected override SupervisorStrategy SupervisorStrategy() => new OneForOneStrategy(_ => Directive.Stop);
 
-    private void Open(OpenSession open)
+    private void HandleOpenSession(OpenSession open)
     {
-        if (_sessions.TryGetValue(Sender, out var existingSession))
+        if (_sessionsByClient.TryGetValue(Sender, out var existingSession))
         {
             existingSession.Forward(open);
         }
-        else if (RejectionReason(open) is { } reason)
+        else if (FindRejectionReason(open) is { } reason)
         {
             GatewayLog.Refused(_services.Log, Sender.Path.Address.ToString(), reason);
             Sender.Tell(new SessionEnded(reason), Self);
         }
         else
         {
-            _opened++;
-            var id = $"{_services.ListenerName}-{_opened}";
-            var getsFullWindow = _sessions.Count < _services.MaxWideSessions;
+            _lastSessionNumber++;
+            var id = $"{_services.ListenerName}-{_lastSessionNumber}";
+            var getsFullWindow = _sessionsByClient.Count < _services.MaxWideSessions;
             var window = getsFullWindow ? _settings.Window : Math.Min(SmallWindow, _settings.Window);
             var session = Context.ActorOf(GatewaySessionActor.Props(id, Sender, open, window, _services, _settings), id);
             Context.Watch(session);
-            _sessions[Sender] = session;
+            _sessionsByClient[Sender] = session;
         }
     }
 
-    private string? RejectionReason(OpenSession open)
+    private string? FindRejectionReason(OpenSession open)
     {
-        if (_drains is not null)
+        if (_drainRequester is not null)
         {
             return "the node is stopping";
         }
@@ -89,7 +89,7 @@ public sealed class GatewayActor : ReceiveActor
                 + $"and the node none below {SessionSettings.MinVersion}";
         }
 
-        if (_sessions.Count >= _services.MaxSessions)
+        if (_sessionsByClient.Count >= _services.MaxSessions)
         {
             return $"the node has {_services.MaxSessions} sessions, which are as many as it takes";
         }
@@ -99,8 +99,8 @@ public sealed class GatewayActor : ReceiveActor
 
     private void DrainSessions()
     {
-        _drains = Sender;
-        foreach (var session in _sessions.Values)
+        _drainRequester = Sender;
+        foreach (var session in _sessionsByClient.Values)
         {
             session.Tell(Drain.Instance, Self);
         }
@@ -108,13 +108,13 @@ public sealed class GatewayActor : ReceiveActor
         ReportWhenDrained();
     }
 
-    private void Ended(IActorRef session)
+    private void OnSessionTerminated(IActorRef session)
     {
-        foreach (var (client, clientSession) in _sessions)
+        foreach (var (client, clientSession) in _sessionsByClient)
         {
             if (clientSession.Equals(session))
             {
-                _sessions.Remove(client);
+                _sessionsByClient.Remove(client);
                 break;
             }
         }
@@ -124,9 +124,9 @@ public sealed class GatewayActor : ReceiveActor
 
     private void ReportWhenDrained()
     {
-        if (_sessions.Count == 0)
+        if (_sessionsByClient.Count == 0)
         {
-            _drains?.Tell(Drained.Instance, Self);
+            _drainRequester?.Tell(Drained.Instance, Self);
         }
     }
 }

@@ -56,7 +56,7 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
         Receive<OpenSession>(_ => SendSessionOpened());
         Receive<SessionEnded>(ended => OnClientLost(ended.Reason));
         Receive<AssociationEvent>(OnAssociationEvent);
-        Receive<Check>(_ => MaintainClient());
+        Receive<Check>(_ => SendHeartbeatAndCheckTimeouts());
         Receive<GatewayActor.Drain>(_ => _requests.Complete());
         Receive<Served>(OnRequestsServed);
         Receive<Status.Failure>(failure =>
@@ -110,7 +110,7 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
         _lastContact = Now;
         if (_credit.WhyRefused(piece) is { } reason)
         {
-            End(reason);
+            EndSession(reason);
             return;
         }
 
@@ -134,7 +134,7 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
     {
         if (served.Reason is { } reason)
         {
-            End(reason);
+            EndSession(reason);
             return;
         }
 
@@ -142,7 +142,7 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
         Context.Stop(Self);
     }
 
-    private void MaintainClient()
+    private void SendHeartbeatAndCheckTimeouts()
     {
         _client.Tell(new BytesTaken(_credit.TakenBytes), Self);
         if (Now - _lastContact > _settings.MaxSilence)
@@ -151,11 +151,11 @@ internal sealed class GatewaySessionActor : ReceiveActor, IWithTimers
         }
         else if (_services.Memory.IsShort && _session.Withholding > WithholdingTimeout)
         {
-            End($"nothing came of the rest of a request for {WithholdingTimeout.TotalSeconds} s, and others wait for the memory that it takes");
+            EndSession($"nothing came of the rest of a request for {WithholdingTimeout.TotalSeconds} s, and others wait for the memory that it takes");
         }
     }
 
-    private void End(string reason)
+    private void EndSession(string reason)
     {
         GatewayLog.Ending(_services.Log, _id, _client.Path.Address.ToString(), reason);
         _closeReason = reason;

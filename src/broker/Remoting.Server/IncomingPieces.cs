@@ -8,7 +8,7 @@ namespace Milena.Remoting.Server;
 internal sealed class IncomingPieces(Action<int> taken)
 {
     private readonly Channel<Piece> _pieces = Channel.CreateUnbounded<Piece>(new UnboundedChannelOptions { SingleReader = true });
-    private ReadOnlyMemory<byte> _rest;
+    private ReadOnlyMemory<byte> _unreadBytes;
 
     public void Add(Piece piece) => _pieces.Writer.TryWrite(piece);
 
@@ -19,34 +19,34 @@ internal sealed class IncomingPieces(Action<int> taken)
     /// <returns>0 at the end.</returns>
     public ValueTask<int> ReceiveAsync(Memory<byte> destination)
     {
-        if (_rest.IsEmpty && !TryNext())
+        if (_unreadBytes.IsEmpty && !TryMoveToNextPiece())
         {
-            return new ValueTask<int>(WaitAsync(destination));
+            return new ValueTask<int>(ReceiveFromNextPieceAsync(destination));
         }
 
-        return ValueTask.FromResult(Take(destination));
+        return ValueTask.FromResult(ConsumeBytes(destination));
     }
 
-    private async Task<int> WaitAsync(Memory<byte> destination)
+    private async Task<int> ReceiveFromNextPieceAsync(Memory<byte> destination)
     {
         while (await _pieces.Reader.WaitToReadAsync())
         {
-            if (TryNext())
+            if (TryMoveToNextPiece())
             {
-                return Take(destination);
+                return ConsumeBytes(destination);
             }
         }
 
         return 0;
     }
 
-    private bool TryNext()
+    private bool TryMoveToNextPiece()
     {
         while (_pieces.Reader.TryRead(out var piece))
         {
             if (!piece.Body.IsEmpty)
             {
-                _rest = piece.Body;
+                _unreadBytes = piece.Body;
                 return true;
             }
         }
@@ -54,11 +54,11 @@ internal sealed class IncomingPieces(Action<int> taken)
         return false;
     }
 
-    private int Take(Memory<byte> destination)
+    private int ConsumeBytes(Memory<byte> destination)
     {
-        var bytes = Math.Min(destination.Length, _rest.Length);
-        _rest[..bytes].CopyTo(destination);
-        _rest = _rest[bytes..];
+        var bytes = Math.Min(destination.Length, _unreadBytes.Length);
+        _unreadBytes[..bytes].CopyTo(destination);
+        _unreadBytes = _unreadBytes[bytes..];
         taken(bytes);
         return bytes;
     }

@@ -19,13 +19,13 @@ internal sealed class RequestSession
     private readonly RequestReader _requests;
     private readonly ThrottledRequests<(RequestContext Context, IRequestMessage? Request)> _throttled;
     private readonly ByteBudget _memory;
-    private readonly SemaphoreSlim _places;
+    private readonly SemaphoreSlim _requestSlots;
     private readonly CancellationTokenSource _closed = new();
-    private readonly Channel<(RequestContext Context, IResponseMessage Message)> _ready =
+    private readonly Channel<(RequestContext Context, IResponseMessage Message)> _readyResponses =
         Channel.CreateUnbounded<(RequestContext, IResponseMessage)>(new UnboundedChannelOptions { SingleReader = true });
     private readonly TaskCompletionSource<string?> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _lastActivity;
-    private volatile RequestFrame? _arriving;
+    private volatile RequestFrame? _incomingFrame;
 
     public RequestSession(string id, string remoteAddress, GatewayServices services, IncomingPieces requests, OutgoingPieces responses)
     {
@@ -36,9 +36,9 @@ internal sealed class RequestSession
         _throttled = new(
             _client,
             start: call => _ = RespondAsync(call.Context, call.Request),
-            fail: (call, error) => _failed.TrySetResult(FailureReason(error, call.Context)));
+            fail: (call, error) => _failed.TrySetResult(DescribeFailure(error, call.Context)));
         _memory = new ByteBudget(services.Limits.MaxInFlightBytesPerConnection);
-        _places = new SemaphoreSlim(services.MaxRequests, services.MaxRequests);
+        _requestSlots = new SemaphoreSlim(services.MaxRequests, services.MaxRequests);
     }
 
     /// <summary>How long the client has sent nothing in the middle of a request.</summary>
@@ -46,7 +46,7 @@ internal sealed class RequestSession
     {
         get
         {
-            if (_arriving is not { IsWaiting: false })
+            if (_incomingFrame is not { IsWaiting: false })
             {
                 return TimeSpan.Zero;
             }
@@ -67,14 +67,14 @@ internal sealed class RequestSession
         await _closed.CancelAsync();
         if (reason is null)
         {
-            await AllRespondedAsync();
+            await WaitForAllResponsesAsync();
         }
         else
         {
             _responses.End(new IOException(reason));
         }
 
-        _ready.Writer.TryComplete();
+        _readyResponses.Writer.TryComplete();
         await writing;
         return reason;
     }
@@ -88,34 +88,34 @@ internal sealed class RequestSession
     private async Task<string?> ReadRequestsAsync()
     {
         await Task.Yield();
-        while (await _requests.HasAsync(sizeof(int)))
+        while (await _requests.TryBufferAsync(sizeof(int)))
         {
-            var size = _requests.TakeSize();
-            if (RequestRules.RejectionReason(size, _services.Limits.MaxRequestBytes) is { } sizeError)
+            var size = _requests.ReadFrameSize();
+            if (RequestRules.CheckFrameSize(size, _services.Limits.MaxRequestBytes) is { } sizeError)
             {
                 return sizeError;
             }
 
-            if (!await _requests.HasAsync(sizeof(short)))
+            if (!await _requests.TryBufferAsync(sizeof(short)))
             {
                 return null;
             }
 
             var waitsForMemory = RequestRules.WaitsForMemory(size, _requests.PeekApiKey());
-            await _places.WaitAsync();
+            await _requestSlots.WaitAsync();
             await _memory.AcquireAsync(size);
             var frame = new RequestFrame(size, _memory, _services.Memory, waitsForMemory);
             var started = false;
             try
             {
-                _arriving = frame;
+                _incomingFrame = frame;
                 if (!await _requests.FillAsync(frame))
                 {
                     return null;
                 }
 
-                _arriving = null;
-                if (!RequestRules.TryOpen(frame, _client, _services.Dispatcher, out var context, out var request, out var reason))
+                _incomingFrame = null;
+                if (!RequestRules.TryDecodeFrame(frame, _client, _services.Dispatcher, out var context, out var request, out var reason))
                 {
                     return reason;
                 }
@@ -129,7 +129,7 @@ internal sealed class RequestSession
                 if (!started)
                 {
                     frame.Dispose();
-                    _places.Release();
+                    _requestSlots.Release();
                 }
             }
         }
@@ -152,7 +152,7 @@ internal sealed class RequestSession
                 message = await _services.Dispatcher.DispatchAsync(context, request);
             }
 
-            if (message is not null && _ready.Writer.TryWrite((context, message)))
+            if (message is not null && _readyResponses.Writer.TryWrite((context, message)))
             {
                 return;
             }
@@ -161,21 +161,21 @@ internal sealed class RequestSession
         }
         catch (Exception e)
         {
-            _failed.TrySetResult(FailureReason(e, context));
+            _failed.TrySetResult(DescribeFailure(e, context));
         }
 
-        Finished(context);
+        ReleaseRequest(context);
     }
 
-    private void Finished(RequestContext context)
+    private void ReleaseRequest(RequestContext context)
     {
         // Release the request's bytes only now, because a response may point into them.
         context.ReleaseBytes();
         RecordActivity();
-        _places.Release();
+        _requestSlots.Release();
     }
 
-    private string FailureReason(Exception e, RequestContext context)
+    private string DescribeFailure(Exception e, RequestContext context)
     {
         switch (e)
         {
@@ -190,23 +190,23 @@ internal sealed class RequestSession
         }
     }
 
-    private async Task AllRespondedAsync()
+    private async Task WaitForAllResponsesAsync()
     {
         for (var slot = 0; slot < _services.MaxRequests; slot++)
         {
-            await _places.WaitAsync();
+            await _requestSlots.WaitAsync();
         }
     }
 
     private async Task WriteResponsesAsync()
     {
-        await foreach (var (context, message) in _ready.Reader.ReadAllAsync())
+        await foreach (var (context, message) in _readyResponses.Reader.ReadAllAsync())
         {
             try
             {
                 using (message as IDisposable)
                 {
-                    await WriteAsync(context, message);
+                    await WriteResponseAsync(context, message);
                 }
 
                 if (context.CloseReason is { } reason)
@@ -219,17 +219,17 @@ internal sealed class RequestSession
             {
                 // No response can follow a partial one, so the session ends.
                 _responses.End(e);
-                var reason = e is IOException ? e.Message : FailureReason(e, context);
+                var reason = e is IOException ? e.Message : DescribeFailure(e, context);
                 _failed.TrySetResult(reason);
             }
             finally
             {
-                Finished(context);
+                ReleaseRequest(context);
             }
         }
     }
 
-    private async ValueTask WriteAsync(RequestContext context, IResponseMessage message)
+    private async ValueTask WriteResponseAsync(RequestContext context, IResponseMessage message)
     {
         using var encoded = ResponseWriter.Encode(context, message);
         var size = new byte[sizeof(int)];
@@ -253,7 +253,7 @@ internal sealed class RequestSession
 
         await _responses.WriteAsync(encoded.Written[position..]);
         // Flush only when no other response is ready, so that ready responses are sent together.
-        if (!_ready.Reader.TryPeek(out _))
+        if (!_readyResponses.Reader.TryPeek(out _))
         {
             await _responses.FlushAsync();
         }

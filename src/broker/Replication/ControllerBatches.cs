@@ -16,8 +16,8 @@ internal abstract class ControllerBatches<T>(Func<long?> brokerEpoch, int maxBat
 
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _stopped = new();
-    private readonly Dictionary<ReplicaId, T> _open = [];
-    private bool _sending;
+    private readonly Dictionary<ReplicaId, T> _pendingItems = [];
+    private bool _isSending;
 
     public void Dispose() => _stopped.Cancel();
 
@@ -29,49 +29,49 @@ internal abstract class ControllerBatches<T>(Func<long?> brokerEpoch, int maxBat
     protected abstract void Pending(int count, string reason);
 
     /// <returns>The replica's earlier item that this item replaces, if any.</returns>
-    protected T? Put(ReplicaId id, T item)
+    protected T? EnqueueItem(ReplicaId id, T item)
     {
         T? replacedItem;
         lock (_gate)
         {
-            replacedItem = _open.GetValueOrDefault(id);
-            _open[id] = item;
-            if (_sending || _stopped.IsCancellationRequested)
+            replacedItem = _pendingItems.GetValueOrDefault(id);
+            _pendingItems[id] = item;
+            if (_isSending || _stopped.IsCancellationRequested)
             {
                 return replacedItem;
             }
 
-            _sending = true;
+            _isSending = true;
         }
 
-        _ = SupervisedLoop.Restarts((error, _) => Pending(_open.Count, error.Message)).Start(SendAllAsync, _stopped.Token);
+        _ = SupervisedLoop.Restarts((error, _) => Pending(_pendingItems.Count, error.Message)).Start(SendAllAsync, _stopped.Token);
         return replacedItem;
     }
 
-    protected T? Find(ReplicaId id)
+    protected T? FindPending(ReplicaId id)
     {
         lock (_gate)
         {
-            return _open.GetValueOrDefault(id);
+            return _pendingItems.GetValueOrDefault(id);
         }
     }
 
-    protected T? Remove(ReplicaId id)
+    protected T? RemovePending(ReplicaId id)
     {
         lock (_gate)
         {
-            return _open.Remove(id, out var item) ? item : null;
+            return _pendingItems.Remove(id, out var item) ? item : null;
         }
     }
 
     /// <summary>Removes an item that has its response. A newer item that has replaced it meanwhile stays.</summary>
-    protected void Close(ReplicaId id, T item)
+    protected void RemoveAnswered(ReplicaId id, T item)
     {
         lock (_gate)
         {
-            if (_open.TryGetValue(id, out var pendingItem) && ReferenceEquals(pendingItem, item))
+            if (_pendingItems.TryGetValue(id, out var pendingItem) && ReferenceEquals(pendingItem, item))
             {
-                _open.Remove(id);
+                _pendingItems.Remove(id);
             }
         }
     }
@@ -79,7 +79,7 @@ internal abstract class ControllerBatches<T>(Func<long?> brokerEpoch, int maxBat
     private async Task SendAllAsync()
     {
         var pause = MinBackoff;
-        while (TakeOpen() is { } batch)
+        while (GetNextBatchOrStopSending() is { } batch)
         {
             var responded = false;
             try
@@ -106,17 +106,17 @@ internal abstract class ControllerBatches<T>(Func<long?> brokerEpoch, int maxBat
         }
     }
 
-    private Dictionary<ReplicaId, T>? TakeOpen()
+    private Dictionary<ReplicaId, T>? GetNextBatchOrStopSending()
     {
         lock (_gate)
         {
-            if (_open.Count == 0 || _stopped.IsCancellationRequested)
+            if (_pendingItems.Count == 0 || _stopped.IsCancellationRequested)
             {
-                _sending = false;
+                _isSending = false;
                 return null;
             }
 
-            return new(_open.Take(maxBatch));
+            return new(_pendingItems.Take(maxBatch));
         }
     }
 }

@@ -12,15 +12,15 @@ public interface IFetchWaiter
 public sealed class FetchWaiters
 {
     private readonly Lock _gate = new();
-    private readonly HashSet<IFetchWaiter> _waiting = [];
-    private volatile bool _any;
+    private readonly HashSet<IFetchWaiter> _waiters = [];
+    private volatile bool _hasWaiters;
 
     public void Add(IFetchWaiter wait)
     {
         lock (_gate)
         {
-            _waiting.Add(wait);
-            _any = true;
+            _waiters.Add(wait);
+            _hasWaiters = true;
         }
     }
 
@@ -28,8 +28,8 @@ public sealed class FetchWaiters
     {
         lock (_gate)
         {
-            _waiting.Remove(wait);
-            _any = _waiting.Count > 0;
+            _waiters.Remove(wait);
+            _hasWaiters = _waiters.Count > 0;
         }
     }
 
@@ -38,14 +38,14 @@ public sealed class FetchWaiters
     {
         // The change must be visible before this read, or a first waiter could miss both the change and its wake.
         Interlocked.MemoryBarrier();
-        if (!_any)
+        if (!_hasWaiters)
         {
             return;
         }
 
         lock (_gate)
         {
-            foreach (var wait in _waiting)
+            foreach (var wait in _waiters)
             {
                 wait.Wake();
             }

@@ -18,7 +18,7 @@ public sealed record MirrorRole(MirrorState State, int Epoch, bool IsForced)
     public static MirrorRole? Of(MirroredTopic? topic) => topic is { IsReadOnly: true } ? new(topic.State, topic.Epoch, topic.IsForced) : null;
 
     /// <summary>Adjusts a topic's settings for one log that is, or once was, mirrored.</summary>
-    internal static LogSettings Adjust(LogSettings settings, MirrorsImage mirrors, Guid topicId, int partition)
+    internal static LogSettings AdjustLogSettings(LogSettings settings, MirrorsImage mirrors, Guid topicId, int partition)
     {
         if (mirrors.Find(topicId) is not { IsReadOnly: true, State: not MirrorState.HandingBack })
         {

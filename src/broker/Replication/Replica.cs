@@ -44,7 +44,7 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     {
         get
         {
-            var head = ReplicaFactJournal.HeadOf(Log);
+            var head = ReplicaFactJournal.GetCurrentHistory(Log);
             if (Volatile.Read(ref _history) is { } published && published.JournalHead == head)
             {
                 return published.State;
@@ -178,7 +178,7 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     internal void PublishFollowers(KeyValuePair<int, FollowerProgress>[] followers) => Volatile.Write(ref _followers, followers);
 
     /// <param name="journalHead">What the journal held when the state was computed.</param>
-    internal void Publish(ReplicaHistory state, ReplicaHistory journalHead) => Volatile.Write(ref _history, new PublishedHistory(state, journalHead));
+    internal void PublishHistory(ReplicaHistory state, ReplicaHistory journalHead) => Volatile.Write(ref _history, new PublishedHistory(state, journalHead));
 
     /// <summary>Where a leader epoch, or the largest known epoch below it, ends in this replica (KIP-101, KIP-279).</summary>
     public EpochEnd EndOffsetForEpoch(int epoch)
@@ -234,17 +234,17 @@ public sealed class Replica(ReplicaId id, TopicPartition topicPartition, Log log
     /// Completes with true when everything below an offset is committed, or with false when this broker no longer leads in that epoch.
     /// </summary>
     public Task<bool> WhenCommittedAsync(long offset, int leaderEpoch) =>
-        WhenAsync(() => HighWatermark >= offset, leaderEpoch, CancellationToken.None);
+        WaitWhileLeadingAsync(() => HighWatermark >= offset, leaderEpoch, CancellationToken.None);
 
     /// <summary>
     /// Completes with true when the replicas have deleted everything below an offset, or with false when this broker no longer leads in that epoch.
     /// </summary>
     /// <param name="counts"><inheritdoc cref="LowWatermark" path="/param[@name='counts']"/></param>
     public Task<bool> WhenDeletedAsync(long offset, int leaderEpoch, Func<int, bool> counts, CancellationToken cancelled) =>
-        WhenAsync(() => LowWatermark(counts) >= offset, leaderEpoch, cancelled);
+        WaitWhileLeadingAsync(() => LowWatermark(counts) >= offset, leaderEpoch, cancelled);
 
     /// <param name="condition">The condition, checked whenever <see cref="Waiters"/> are woken.</param>
-    internal async Task<bool> WhenAsync(Func<bool> condition, int leaderEpoch, CancellationToken cancelled)
+    internal async Task<bool> WaitWhileLeadingAsync(Func<bool> condition, int leaderEpoch, CancellationToken cancelled)
     {
         var wait = new FetchWait();
         Waiters.Add(wait);

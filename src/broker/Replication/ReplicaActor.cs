@@ -238,7 +238,7 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
         _repairs.MarkCompleteIfProven(registration);
 
         if (isElected) LeadWhenReady(assign);
-        else Follow(registration);
+        else BecomeFollower(registration);
 
         _repairs.OnRepairDue();
         _role.NotifyChanged();
@@ -261,7 +261,7 @@ public sealed partial class ReplicaActor : UntypedPersistentActor, IWithTimers
         if (assign is not null) OnAssign(assign);
     }
 
-    private void Follow(PartitionRegistration registration)
+    private void BecomeFollower(PartitionRegistration registration)
     {
         _follower.Follow(registration);
         _repairs.StepDownIfDamaged();

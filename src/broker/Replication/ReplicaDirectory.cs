@@ -57,15 +57,15 @@ public sealed class ReplicaDirectory
 
     internal void Add(Replica replica)
     {
-        _replicas[KeyOf(replica)] = replica;
+        _replicas[GetReplicaKey(replica)] = replica;
         LeadershipChanged?.Invoke(replica);
-        if (replica.Leadership.IsLeader) _leaderWaiters.Wake(KeyOf(replica));
+        if (replica.Leadership.IsLeader) _leaderWaiters.Wake(GetReplicaKey(replica));
         Changed.Notify();
     }
 
     internal void Remove(Replica replica)
     {
-        if (_replicas.TryRemove(KeyValuePair.Create(KeyOf(replica), replica)))
+        if (_replicas.TryRemove(KeyValuePair.Create(GetReplicaKey(replica), replica)))
         {
             LeadershipChanged?.Invoke(replica);
             Changed.Notify();
@@ -80,7 +80,7 @@ public sealed class ReplicaDirectory
     internal void ForgetInterrupted(ReplicaId id) => _interrupted.TryRemove(id, out _);
 
     /// <summary>Null if no actor of the replica has stopped while it was leader.</summary>
-    internal InterruptedLeadership? InterruptedLeadership(ReplicaId id) => _interrupted.GetValueOrDefault(id);
+    internal InterruptedLeadership? FindInterruptedLeadership(ReplicaId id) => _interrupted.GetValueOrDefault(id);
 
-    private static (Guid TopicId, int Partition) KeyOf(Replica replica) => (replica.Id.TopicId, replica.Id.Partition);
+    private static (Guid TopicId, int Partition) GetReplicaKey(Replica replica) => (replica.Id.TopicId, replica.Id.Partition);
 }

@@ -18,7 +18,7 @@ public sealed class ReplicaHost : IDisposable
     private readonly DirectoryCordons _cordons;
     private readonly MoveRequests _moveRequests;
     private readonly LogCompaction _compaction;
-    private readonly long _started;
+    private readonly long _startedAt;
 
     /// <param name="controller">Decides on the in-sync replicas of the partitions that this broker leads.</param>
     /// <param name="connector">Reaches the leaders of the partitions that this broker follows.</param>
@@ -43,14 +43,14 @@ public sealed class ReplicaHost : IDisposable
         Time = time;
         RecordTime = recordTime ?? time;
         _logger = logger;
-        _started = time.GetTimestamp();
+        _startedAt = time.GetTimestamp();
         Settings = ReplicationSettings.From(configs);
         Metadata = new ReplicaMetadata(brokerId, metadata, configs);
         _cordons = new DirectoryCordons(directories, configs);
         DiskSpace = new DiskSpace(
             directories,
             () => long.Parse(configs.BrokerValue(metadata.Current, DiskReserve.Setting)!, CultureInfo.InvariantCulture),
-            path => TellAll(path, ReplicaActor.DiskSpaceFreed.Instance),
+            path => TellReplicasInDirectory(path, ReplicaActor.DiskSpaceFreed.Instance),
             logger);
         ShortageWarnings = new ShortageWarnings(time, logger);
         Logs = new ReplicaLogs(Metadata, directories, _cordons, DiskSpace, ShortageWarnings, logger);
@@ -65,7 +65,7 @@ public sealed class ReplicaHost : IDisposable
         Assignments = new DirectoryAssignments(brokerId, () => Metadata.BrokerEpoch, controller, time, logger);
         Moves = new ReplicaMoves(Metadata, Directory, Logs, directories, DiskSpace, Assignments, Settings, time, logger);
         _moveRequests = new MoveRequests(Metadata, Directory, directories, _cordons, Lost, Moves);
-        _compaction = new LogCompaction(directories, metadata, configs, CopiedOffset, time, logger);
+        _compaction = new LogCompaction(directories, metadata, configs, GetSlowestFollowerOffset, time, logger);
         var peers = new PeerReplicas(Metadata, Settings, connector, time);
         Repairs = new ReplicaRepairs(repair ?? RepairSettings.Default, Metadata, Directory, Logs, peers, time, logger);
         KeyIndexes = new KeyIndexMaintenance(time, logger);
@@ -152,7 +152,7 @@ public sealed class ReplicaHost : IDisposable
     internal ShortageWarnings ShortageWarnings { get; }
 
     /// <summary>Milliseconds since this object was created, by a monotonic clock: lag and timeouts must not follow jumps of the wall clock.</summary>
-    internal long NowMs => (long)Time.GetElapsedTime(_started).TotalMilliseconds;
+    internal long NowMs => (long)Time.GetElapsedTime(_startedAt).TotalMilliseconds;
 
     /// <summary>
     /// Completes when a replica's role, offsets, settings, followers or damage may have changed, when a log was copied, moved or deleted, when
@@ -218,13 +218,13 @@ public sealed class ReplicaHost : IDisposable
 
     /// <summary>Applies the broker-wide settings. Called for the first metadata image and whenever settings change.</summary>
     /// <remarks>The settings of a topic reach its logs through their replicas (<see cref="ReplicaActor.Assign"/>).</remarks>
-    internal void FollowSettings(MetadataImage image)
+    internal void ApplyBrokerSettings(MetadataImage image)
     {
         LeaderThrottle.Follow(image, _configs);
         FollowerThrottle.Follow(image, _configs);
         Moves.Quota.BytesPerSecond =
             long.Parse(_configs.BrokerValue(image, "replica.alter.log.dirs.io.max.bytes.per.second")!, CultureInfo.InvariantCulture);
-        Tiers?.Quotas.Follow(image);
+        Tiers?.Quotas.ApplySettings(image);
         Fetchers.ThrottleChanged();
         Directory.Changed.Notify();
     }
@@ -279,7 +279,7 @@ public sealed class ReplicaHost : IDisposable
     /// The cleaner keeps tombstones from this offset on. Otherwise a follower that needs longer than <c>delete.retention.ms</c> to copy a compacted
     /// log would have to start again, for ever.
     /// </summary>
-    private long CopiedOffset(Log log)
+    private long GetSlowestFollowerOffset(Log log)
     {
         if (Find(log.TopicPartition) is not { } replica)
         {
@@ -292,13 +292,13 @@ public sealed class ReplicaHost : IDisposable
     private void OnDirectoryFailed(string path, Exception error)
     {
         ReplicationEvents.DirectoryOffline(_logger, path, error);
-        TellAll(path, new ReplicaActor.GoOffline(path));
+        TellReplicasInDirectory(path, new ReplicaActor.GoOffline(path));
         Moves.DirectoryFailed(path);
         Directory.Changed.Notify();
     }
 
     /// <summary>Sends a message to the replicas whose logs are in that directory.</summary>
-    private void TellAll(string path, object message)
+    private void TellReplicasInDirectory(string path, object message)
     {
         foreach (var replica in Directory.All.Where(replica => Path.GetDirectoryName(replica.Log.Folder) == path))
         {

@@ -51,7 +51,7 @@ public sealed class ReplicaMetadata(int brokerId, MetadataStore store, ConfigRes
             return settings;
         }
 
-        return MirrorRole.Adjust(settings, image.Mirrors, topic.Id, partition.Partition);
+        return MirrorRole.AdjustLogSettings(settings, image.Mirrors, topic.Id, partition.Partition);
     }
 
     public bool AllowsUncleanElection(string topic) => bool.Parse(configs.TopicValue(store.Current, topic, "unclean.leader.election.enable")!);

@@ -41,7 +41,7 @@ public sealed class BrokerTraffic
         CountProduce(All);
         if (topic is not null)
         {
-            CountProduce(Of(topic));
+            CountProduce(GetOrCreateTraffic(topic));
         }
 
         void CountProduce(TopicTraffic traffic)
@@ -64,7 +64,7 @@ public sealed class BrokerTraffic
         CountFetch(All);
         if (topic is not null)
         {
-            CountFetch(Of(topic));
+            CountFetch(GetOrCreateTraffic(topic));
         }
 
         void CountFetch(TopicTraffic traffic)
@@ -84,13 +84,13 @@ public sealed class BrokerTraffic
     public void SentToFollower(string topic, long bytes)
     {
         All.BytesToFollowers.Add(bytes);
-        Of(topic).BytesToFollowers.Add(bytes);
+        GetOrCreateTraffic(topic).BytesToFollowers.Add(bytes);
     }
 
     public void CountReplicated(string topic, long bytes)
     {
         All.BytesFromLeaders.Add(bytes);
-        Of(topic).BytesFromLeaders.Add(bytes);
+        GetOrCreateTraffic(topic).BytesFromLeaders.Add(bytes);
     }
 
     /// <summary>Forgets topics that are deleted, so that the table does not grow for ever.</summary>
@@ -102,5 +102,5 @@ public sealed class BrokerTraffic
         }
     }
 
-    private TopicTraffic Of(string topic) => _topics.GetOrAdd(topic, static _ => new TopicTraffic());
+    private TopicTraffic GetOrCreateTraffic(string topic) => _topics.GetOrAdd(topic, static _ => new TopicTraffic());
 }

@@ -15,8 +15,8 @@ public sealed class AppendRun : IDisposable
     private readonly int _leaderEpoch;
     private readonly Action _checkInvariants;
     private readonly PooledBytes _bytes = new(MaxBytes);
-    private readonly Dictionary<long, (short Epoch, long Sequence)> _nextOfProducers = [];
-    private long _records;
+    private readonly Dictionary<long, (short Epoch, long Sequence)> _nextSequenceByProducer = [];
+    private long _recordCount;
 
     internal AppendRun(LogAppender appender, int leaderEpoch, Action checkInvariants)
     {
@@ -35,17 +35,17 @@ public sealed class AppendRun : IDisposable
         if (header.IsControl || header.IsTransactional) return false;
         if (header.HasProducerId && !IsInSequence(header)) return false;
 
-        header = _appender.Stamp(batch, header, _leaderEpoch, _records);
+        header = _appender.Stamp(batch, header, _leaderEpoch, _recordCount);
         if (!_appender.ContinuesActiveSegment(header, _bytes.Length)) return false;
 
         if (header.HasProducerId)
         {
-            _nextOfProducers[header.ProducerId] = (header.ProducerEpoch, header.LastSequence + 1L);
+            _nextSequenceByProducer[header.ProducerId] = (header.ProducerEpoch, header.LastSequence + 1L);
         }
 
         _bytes.Append(batch);
-        _records += header.LastOffsetDelta + 1L;
-        result = _appender.ResultOf(header);
+        _recordCount += header.LastOffsetDelta + 1L;
+        result = _appender.CreateResult(header);
         return true;
     }
 
@@ -61,8 +61,8 @@ public sealed class AppendRun : IDisposable
         finally
         {
             _bytes.Clear();
-            _nextOfProducers.Clear();
-            _records = 0;
+            _nextSequenceByProducer.Clear();
+            _recordCount = 0;
         }
     }
 
@@ -71,7 +71,7 @@ public sealed class AppendRun : IDisposable
     private bool IsInSequence(in RecordBatchHeader header)
     {
         // The log does not know yet about the producer's earlier batches in this run.
-        if (_nextOfProducers.TryGetValue(header.ProducerId, out var expected))
+        if (_nextSequenceByProducer.TryGetValue(header.ProducerId, out var expected))
         {
             return header.ProducerEpoch == expected.Epoch && header.BaseSequence == expected.Sequence;
         }

@@ -10,9 +10,9 @@ internal ref struct BatchScanner(IDiskFile file, int position, int end, Span<byt
     public const int BufferBytes = 4096;
 
     private readonly Span<byte> _buffer = buffer;
-    private int _next = position;
+    private int _nextPosition = position;
     private int _bufferedFrom = position;
-    private int _buffered;
+    private int _bufferedBytes;
 
     /// <summary>The header of the current batch. A field, so that it can be passed by reference without a copy.</summary>
     public RecordBatchHeader Header;
@@ -20,30 +20,30 @@ internal ref struct BatchScanner(IDiskFile file, int position, int end, Span<byt
     public int Position { get; private set; } = position;
 
     /// <summary>The position after the current batch.</summary>
-    public readonly int Next => _next;
+    public readonly int Next => _nextPosition;
     public bool Damaged { get; private set; }
 
     public bool MoveNext()
     {
-        if (_next >= end || Damaged) return false;
-        if (_next < 0 || end - _next < RecordBatchHeader.Size) return Stop();
-        if (_next + RecordBatchHeader.Size > _bufferedFrom + _buffered)
+        if (_nextPosition >= end || Damaged) return false;
+        if (_nextPosition < 0 || end - _nextPosition < RecordBatchHeader.Size) return StopAtDamage();
+        if (_nextPosition + RecordBatchHeader.Size > _bufferedFrom + _bufferedBytes)
         {
-            _bufferedFrom = _next;
-            _buffered = file.Read(_next, _buffer[..Math.Min(_buffer.Length, end - _next)]);
-            if (_buffered < RecordBatchHeader.Size) return Stop();
+            _bufferedFrom = _nextPosition;
+            _bufferedBytes = file.Read(_nextPosition, _buffer[..Math.Min(_buffer.Length, end - _nextPosition)]);
+            if (_bufferedBytes < RecordBatchHeader.Size) return StopAtDamage();
         }
 
-        var bytes = _buffer.Slice(_next - _bufferedFrom, RecordBatchHeader.Size);
-        if (RecordBatchHeader.TryRead(bytes, out Header) != ErrorCode.None) return Stop();
-        if (Header.SizeInBytes > end - _next || Header.LastOffsetDelta < 0 || Header.BaseOffset < 0) return Stop();
+        var bytes = _buffer.Slice(_nextPosition - _bufferedFrom, RecordBatchHeader.Size);
+        if (RecordBatchHeader.TryRead(bytes, out Header) != ErrorCode.None) return StopAtDamage();
+        if (Header.SizeInBytes > end - _nextPosition || Header.LastOffsetDelta < 0 || Header.BaseOffset < 0) return StopAtDamage();
 
-        Position = _next;
-        _next += Header.SizeInBytes;
+        Position = _nextPosition;
+        _nextPosition += Header.SizeInBytes;
         return true;
     }
 
-    private bool Stop()
+    private bool StopAtDamage()
     {
         Damaged = true;
         return false;

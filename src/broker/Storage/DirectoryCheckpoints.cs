@@ -7,12 +7,12 @@ namespace Milena.Storage;
 /// </summary>
 /// <remarks>
 /// The files have Kafka's format and identify a partition by topic name, which a later topic may reuse. So a new log gets its name only after the
-/// entries of an earlier log with that name are removed (<see cref="Free"/>). Thread-safe.
+/// entries of an earlier log with that name are removed (<see cref="RemoveStaleEntries"/>). Thread-safe.
 /// </remarks>
 /// <param name="logs">Returns the logs that the directory holds now.</param>
 internal sealed class DirectoryCheckpoints(LogEnvironment environment, string directory, Func<IEnumerable<Log>> logs)
 {
-    private readonly Lock _writing = new();
+    private readonly Lock _writeLock = new();
     private readonly Checkpoint _recoveryPoints = new(environment, directory, OffsetCheckpoint.RecoveryPoints);
     private readonly Checkpoint _logStartOffsets = new(environment, directory, OffsetCheckpoint.LogStartOffsets);
     private readonly Checkpoint _highWatermarks = new(environment, directory, OffsetCheckpoint.HighWatermarks);
@@ -22,8 +22,8 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
     public bool IsClosed => _closed;
 
     /// <summary>The checkpointed state of a partition's log, from which its recovery starts.</summary>
-    public LogRecovery RecoveryOf(TopicPartition partition, bool cleanShutdown) => new(
-        cleanShutdown, _recoveryPoints.Of(partition), _logStartOffsets.Of(partition), _highWatermarks.Of(partition), _cleanedOffsets.Of(partition),
+    public LogRecovery GetRecoveryState(TopicPartition partition, bool cleanShutdown) => new(
+        cleanShutdown, _recoveryPoints.GetOffset(partition), _logStartOffsets.GetOffset(partition), _highWatermarks.GetOffset(partition), _cleanedOffsets.GetOffset(partition),
         _recoveryPoints.IsLost)
     {
         IsReplica = true,
@@ -39,9 +39,9 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
     /// Writes the recovery point file if it was missing or damaged. Call it when the logs are loaded: from then on, a log without an entry
     /// has nothing durable yet.
     /// </summary>
-    public void ReplaceLost()
+    public void ReplaceLostRecoveryPoints()
     {
-        lock (_writing)
+        lock (_writeLock)
         {
             if (_recoveryPoints.IsLost) WriteRecoveryPoints();
         }
@@ -49,20 +49,20 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
 
     /// <summary>Removes the entries of an earlier log with this name. Call it before a log gets the name.</summary>
     /// <remarks>Writes nothing if the files have no such entry, as for every new name.</remarks>
-    public void Free(TopicPartition partition)
+    public void RemoveStaleEntries(TopicPartition partition)
     {
-        lock (_writing)
+        lock (_writeLock)
         {
-            if (_recoveryPoints.Has(partition)) WriteRecoveryPoints();
-            if (_logStartOffsets.Has(partition)) WriteLogStartOffsets();
-            if (_highWatermarks.Has(partition)) WriteHighWatermarks();
-            if (_cleanedOffsets.Has(partition)) WriteCleanedOffsets();
+            if (_recoveryPoints.HasEntry(partition)) WriteRecoveryPoints();
+            if (_logStartOffsets.HasEntry(partition)) WriteLogStartOffsets();
+            if (_highWatermarks.HasEntry(partition)) WriteHighWatermarks();
+            if (_cleanedOffsets.HasEntry(partition)) WriteCleanedOffsets();
         }
     }
 
     public void Write()
     {
-        lock (_writing)
+        lock (_writeLock)
         {
             WriteHighWatermarks();
             WriteRecoveryPoints();
@@ -73,7 +73,7 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
     /// <summary>Like <see cref="Write()"/>, but skips the two large files while they are up to date.</summary>
     public void WriteChanged()
     {
-        lock (_writing)
+        lock (_writeLock)
         {
             if (!_highWatermarks.IsCurrent(logs(), log => log.HighWatermark)) WriteHighWatermarks();
             if (!_recoveryPoints.IsCurrent(logs(), log => log.RecoveryPoint)) WriteRecoveryPoints();
@@ -86,27 +86,27 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
     /// Lowers the checkpoints that are above the log's offsets. Call it after a truncation and before the next append: otherwise the next start would
     /// treat the new records as durable, committed or compacted, or skip them.
     /// </summary>
-    public void Lower(Log log)
+    public void LowerAfterTruncation(Log log)
     {
-        lock (_writing)
+        lock (_writeLock)
         {
-            if (_recoveryPoints.Of(log.TopicPartition) > log.RecoveryPoint) WriteRecoveryPoints();
-            if (_logStartOffsets.Of(log.TopicPartition) > log.LogStartOffset) WriteLogStartOffsets();
-            if (_highWatermarks.Of(log.TopicPartition) > log.HighWatermark) WriteHighWatermarks();
-            if (_cleanedOffsets.Of(log.TopicPartition) > log.CleanedOffset) WriteCleanedOffsets();
+            if (_recoveryPoints.GetOffset(log.TopicPartition) > log.RecoveryPoint) WriteRecoveryPoints();
+            if (_logStartOffsets.GetOffset(log.TopicPartition) > log.LogStartOffset) WriteLogStartOffsets();
+            if (_highWatermarks.GetOffset(log.TopicPartition) > log.HighWatermark) WriteHighWatermarks();
+            if (_cleanedOffsets.GetOffset(log.TopicPartition) > log.CleanedOffset) WriteCleanedOffsets();
         }
     }
 
     /// <summary>Writes the cleaned offsets. Call it after a log was compacted, so that compaction continues from there after a restart.</summary>
-    public void KeepCleaned()
+    public void PersistCleanedOffsets()
     {
-        lock (_writing) WriteCleanedOffsets();
+        lock (_writeLock) WriteCleanedOffsets();
     }
 
     /// <summary>Makes the log start offset durable. Many logs whose start offsets moved at the same time share one write.</summary>
     public void PersistStart(Log log)
     {
-        lock (_writing)
+        lock (_writeLock)
         {
             if (log.PersistedStartOffset < log.LogStartOffset) WriteLogStartOffsets();
         }
@@ -116,7 +116,7 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
     /// <returns>False if it was already closed.</returns>
     public bool Close()
     {
-        lock (_writing)
+        lock (_writeLock)
         {
             if (_closed) return false;
 
@@ -161,31 +161,31 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
         private readonly OffsetCheckpoint _file;
 
         /// <summary>Replaced but never modified, because it is read without the lock while logs are loaded.</summary>
-        private Dictionary<TopicPartition, long>? _written;
+        private Dictionary<TopicPartition, long>? _writtenOffsets;
 
         /// <summary>The last write was by this process, and succeeded.</summary>
-        private bool _isOwn;
+        private bool _hasLastWriteSucceeded;
 
         public Checkpoint(LogEnvironment environment, string directory, string name)
         {
             _file = new OffsetCheckpoint(environment.Disk, directory, name, environment.Logger);
-            _written = _file.TryRead();
+            _writtenOffsets = _file.TryRead();
         }
 
         /// <summary>The file is missing or damaged.</summary>
-        public bool IsLost => _written is null;
+        public bool IsLost => _writtenOffsets is null;
 
         public bool HadChecksum => _file.HasChecksum;
 
-        public IReadOnlyDictionary<TopicPartition, long> Offsets => _written ?? [];
+        public IReadOnlyDictionary<TopicPartition, long> Offsets => _writtenOffsets ?? [];
 
-        public bool Has(TopicPartition partition) => _written?.ContainsKey(partition) ?? false;
+        public bool HasEntry(TopicPartition partition) => _writtenOffsets?.ContainsKey(partition) ?? false;
 
-        public long Of(TopicPartition partition) => _written?.GetValueOrDefault(partition) ?? 0;
+        public long GetOffset(TopicPartition partition) => _writtenOffsets?.GetValueOrDefault(partition) ?? 0;
 
         public bool IsCurrent(IEnumerable<Log> logs, Func<Log, long> offsetOf)
         {
-            if (!_isOwn || _written is not { } written) return false;
+            if (!_hasLastWriteSucceeded || _writtenOffsets is not { } written) return false;
             var count = 0;
             foreach (var log in logs)
             {
@@ -198,9 +198,9 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
         public void Write(IEnumerable<KeyValuePair<TopicPartition, long>> offsets)
         {
             // A log that is replaced during the enumeration may appear twice.
-            var newOffsets = new Dictionary<TopicPartition, long>(_written?.Count ?? 0);
+            var newOffsets = new Dictionary<TopicPartition, long>(_writtenOffsets?.Count ?? 0);
             foreach (var (partition, offset) in offsets) newOffsets[partition] = offset;
-            _isOwn = false;
+            _hasLastWriteSucceeded = false;
             try
             {
                 var sortedEntries = newOffsets
@@ -213,11 +213,11 @@ internal sealed class DirectoryCheckpoints(LogEnvironment environment, string di
             {
                 // The file has the old offsets or the new ones. Assume the higher of each, so that none that must be lowered or removed is missed.
                 foreach (var (partition, offset) in Offsets) newOffsets[partition] = Math.Max(offset, newOffsets.GetValueOrDefault(partition));
-                _written = newOffsets;
+                _writtenOffsets = newOffsets;
                 throw;
             }
-            _written = newOffsets;
-            _isOwn = true;
+            _writtenOffsets = newOffsets;
+            _hasLastWriteSucceeded = true;
         }
     }
 }

@@ -17,7 +17,7 @@ internal static class EarlierBatches
     /// Clients stop retrying within this time. It is measured by batch timestamps, so for a producer that writes old timestamps only the
     /// last batch is remembered.
     /// </summary>
-    private const long SentAgainWithinMs = 15 * 60 * 1000;
+    private const long RetryWindowMs = 15 * 60 * 1000;
 
     /// <param name="producers">The state restored from the snapshot, before later batches are applied.</param>
     /// <param name="offset">The offset of the snapshot.</param>
@@ -25,11 +25,11 @@ internal static class EarlierBatches
     public static void RestoreFromLog(ProducerStates producers, IReadOnlyList<Segment> segments, long offset, long nowMs)
     {
         var batchesByProducer = producers.Producers.Values
-            .Where(producer => producer.LastBatch is not null && nowMs - producer.LastTimestamp < SentAgainWithinMs)
+            .Where(producer => producer.LastBatch is not null && nowMs - producer.LastTimestamp < RetryWindowMs)
             .ToDictionary(producer => producer.ProducerId, _ => new Queue<ProducerBatch>());
         if (batchesByProducer.Count == 0) return;
         Span<byte> buffer = stackalloc byte[BatchScanner.BufferBytes];
-        foreach (var (segment, position) in Tail(segments, offset))
+        foreach (var (segment, position) in FindTailSegments(segments, offset))
         {
             var scanner = new BatchScanner(segment.File, position, segment.Size, buffer);
             while (scanner.MoveNext() && scanner.Header.BaseOffset < offset)
@@ -42,11 +42,11 @@ internal static class EarlierBatches
                 batches.Enqueue(new ProducerBatch(header.LastSequence, header.LastOffset, header.LastOffsetDelta, header.MaxTimestamp));
             }
         }
-        foreach (var (producerId, batches) in batchesByProducer) producers.Producers[producerId].Recall(batches);
+        foreach (var (producerId, batches) in batchesByProducer) producers.Producers[producerId].PrependBatches(batches);
     }
 
     /// <summary>The segments that hold the last bytes below the offset, in log order, each with the position at which to start reading.</summary>
-    private static List<(Segment Segment, int Position)> Tail(IReadOnlyList<Segment> segments, long offset)
+    private static List<(Segment Segment, int Position)> FindTailSegments(IReadOnlyList<Segment> segments, long offset)
     {
         var tail = new List<(Segment, int)>();
         var remainingBytes = TailBytes;

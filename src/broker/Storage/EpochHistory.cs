@@ -35,7 +35,7 @@ public readonly record struct EpochHistory(ImmutableArray<EpochStart> Starts)
     /// <summary>Moves the start of the epoch that covers <paramref name="startOffset"/> to that offset, and removes earlier epochs.</summary>
     public EpochHistory TruncateFromStart(long startOffset)
     {
-        var index = IndexOf(startOffset);
+        var index = FindCoveringEpochIndex(startOffset);
         var alreadyStartsThere = index == 0 && Starts[0].StartOffset == startOffset;
         if (index < 0 || alreadyStartsThere)
         {
@@ -65,11 +65,11 @@ public readonly record struct EpochHistory(ImmutableArray<EpochStart> Starts)
     /// <summary>The epoch that wrote <paramref name="offset"/>; null if the offset is below all known epochs.</summary>
     public int? EpochOf(long offset)
     {
-        var index = IndexOf(offset);
+        var index = FindCoveringEpochIndex(offset);
         return index >= 0 ? Starts[index].Epoch : null;
     }
 
-    private int IndexOf(long offset)
+    private int FindCoveringEpochIndex(long offset)
     {
         int low = 0, high = Starts.Length - 1;
         while (low <= high)

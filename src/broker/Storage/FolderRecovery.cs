@@ -11,24 +11,24 @@ internal static class FolderRecovery
     public static IReadOnlyList<string> Run(IDisk disk, string folder)
     {
         var files = disk.Files(folder);
-        if (!files.Any(path => IsUnwanted(path) || IsLeftover(disk, folder, path))) return files;
-        foreach (var path in files.Where(IsUnwanted)) disk.DeleteFile(path);
+        if (!files.Any(path => IsTemporaryOrDeleted(path) || IsSwapFileOrOrphanedIndex(disk, folder, path))) return files;
+        foreach (var path in files.Where(IsTemporaryOrDeleted)) disk.DeleteFile(path);
         foreach (var path in files)
         {
             if (LogFiles.TryParse(path, LogFiles.LogSuffix + LogFiles.SwapSuffix, out var baseOffset)) CompleteSwap(disk, folder, path, baseOffset);
         }
-        foreach (var path in disk.Files(folder).Where(path => IsLeftover(disk, folder, path))) disk.DeleteFile(path);
+        foreach (var path in disk.Files(folder).Where(path => IsSwapFileOrOrphanedIndex(disk, folder, path))) disk.DeleteFile(path);
         return disk.Files(folder);
     }
 
-    private static bool IsUnwanted(string path) =>
+    private static bool IsTemporaryOrDeleted(string path) =>
         Path.GetExtension(path.AsSpan()) is LogFiles.DeletedSuffix or LogFiles.CleanedSuffix or LogFiles.TemporarySuffix;
 
     // Indexes that have no log file or are left over from a swap. Indexes are derived data, and are rebuilt where needed.
-    private static bool IsLeftover(IDisk disk, string folder, string path) =>
-        path.EndsWith(LogFiles.SwapSuffix, StringComparison.Ordinal) || IsOrphan(disk, folder, path);
+    private static bool IsSwapFileOrOrphanedIndex(IDisk disk, string folder, string path) =>
+        path.EndsWith(LogFiles.SwapSuffix, StringComparison.Ordinal) || IsOrphanedIndex(disk, folder, path);
 
-    private static bool IsOrphan(IDisk disk, string folder, string path)
+    private static bool IsOrphanedIndex(IDisk disk, string folder, string path)
     {
         foreach (var suffix in IndexSuffixes)
         {
@@ -40,7 +40,7 @@ internal static class FolderRecovery
     // The cleaner renames a replacement segment to .swap only when it is complete. So delete the segments that it replaces, and rename it.
     private static void CompleteSwap(IDisk disk, string folder, string path, long baseOffset)
     {
-        var endOffset = EndOffsetOf(disk, path, baseOffset);
+        var endOffset = ReadEndOffset(disk, path, baseOffset);
         foreach (var segmentPath in disk.Files(folder))
         {
             if (!LogFiles.TryParse(segmentPath, LogFiles.LogSuffix, out var offset)) continue;
@@ -53,7 +53,7 @@ internal static class FolderRecovery
         disk.MoveFile(path, path[..^LogFiles.SwapSuffix.Length]);
     }
 
-    private static long EndOffsetOf(IDisk disk, string path, long baseOffset)
+    private static long ReadEndOffset(IDisk disk, string path, long baseOffset)
     {
         using var file = disk.Open(path, FileOpenMode.Read);
         Span<byte> buffer = stackalloc byte[BatchScanner.BufferBytes];

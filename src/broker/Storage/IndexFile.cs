@@ -21,19 +21,19 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     /// <summary>The bytes after the last entry that mark the file as incomplete during a rebuild.</summary>
     private const int RebuildMarkerBytes = 1;
 
-    private readonly int _maxInMemory = BlockBytes / entryBytes;
+    private readonly int _maxEntriesInMemory = BlockBytes / entryBytes;
     private readonly LazyFile _file = new(disk, path, keepOpen: false);
-    private readonly Lock _persisting = new();
-    private volatile Tail _tail = Tail.OfSealed(0);
+    private readonly Lock _persistLock = new();
+    private volatile Tail _tail = Tail.CreateSealed(0);
     private bool _writable;
-    private int _persisted;
+    private int _persistedCount;
 
     // After a failed write, the file may hold a part of the entries that follow the persisted ones.
     private bool _mayHaveTornEnd;
 
     // True while a lost index is rebuilt. The file's length is then not a multiple of the entry size, so that after a crash the next process does not
     // mistake the partial index for a complete one.
-    private bool _isPart;
+    private bool _isBeingRebuilt;
 
     public int Count => _tail.Count;
     public string Path => _file.Path;
@@ -44,8 +44,8 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     {
         if (!disk.FileExists(Path)) return false;
         var length = disk.FileLength(Path);
-        _persisted = (int)(length / entryBytes);
-        _tail = Tail.OfSealed(_persisted);
+        _persistedCount = (int)(length / entryBytes);
+        _tail = Tail.CreateSealed(_persistedCount);
         return length % entryBytes == 0;
     }
 
@@ -61,12 +61,12 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     /// <param name="rebuild">The segment already holds records. The index counts as incomplete until it is sealed or flushed.</param>
     public void MakeEmptyAndWritable(bool rebuild = false)
     {
-        lock (_persisting)
+        lock (_persistLock)
         {
-            _tail = Tail.OfSealed(0);
+            _tail = Tail.CreateSealed(0);
             _writable = true;
-            _persisted = 0;
-            _isPart = rebuild;
+            _persistedCount = 0;
+            _isBeingRebuilt = rebuild;
 
             // If an optional index file exists and is empty, it was truncated. That may not be durable yet, so the
             // file must count as written.
@@ -91,12 +91,12 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     public void Truncate(int count)
     {
         if (count >= Count) return;
-        lock (_persisting)
+        lock (_persistLock)
         {
             // New entries go to a new array, so that a reader can finish with the old one.
             if (count > _tail.First)
             {
-                _tail = Copy(_tail, _tail.First, count, capacity: count - _tail.First);
+                _tail = CopyTail(_tail, _tail.First, count, capacity: count - _tail.First);
             }
             else
             {
@@ -104,9 +104,9 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
             }
 
             _writable = true;
-            if (_persisted <= count && !_mayHaveTornEnd) return;
-            _persisted = Math.Min(_persisted, count);
-            _file.SetLength((long)_persisted * entryBytes);
+            if (_persistedCount <= count && !_mayHaveTornEnd) return;
+            _persistedCount = Math.Min(_persistedCount, count);
+            _file.SetLength((long)_persistedCount * entryBytes);
         }
     }
 
@@ -124,7 +124,7 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
             return 0;
         }
         var destination = entries[..(count * entryBytes)];
-        if (isInFile) ReadFile(_file, index, destination);
+        if (isInFile) ReadEntriesFromFile(_file, index, destination);
         else tail.Entries.AsSpan((index - tail.First) * entryBytes, destination.Length).CopyTo(destination);
         return count;
     }
@@ -132,7 +132,7 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     /// <summary>Reads the entries that the index has now, a block at a time.</summary>
     public IEnumerable<T> Entries<T>(Func<ReadOnlySpan<byte>, T> parse)
     {
-        var block = new byte[_maxInMemory * entryBytes];
+        var block = new byte[_maxEntriesInMemory * entryBytes];
         var count = Count;
         var index = 0;
         while (index < count)
@@ -158,7 +158,7 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     public int Floor(long key, Span<byte> entry)
     {
         var tail = _tail;
-        var found = FloorIn(tail.Entries.AsSpan(0, (tail.Count - tail.First) * entryBytes), key, entry);
+        var found = FindFloorInBlock(tail.Entries.AsSpan(0, (tail.Count - tail.First) * entryBytes), key, entry);
         if (found >= 0) return tail.First + found;
         if (tail.First == 0) return -1;
         var file = _file.Hold();
@@ -182,12 +182,12 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     public void WriteRebuilt()
     {
         if (Count > 0 || disk.FileExists(Path)) Persist(sync: false);
-        else _isPart = false;
+        else _isBeingRebuilt = false;
     }
 
     private void Persist(bool sync, bool endsRebuild)
     {
-        lock (_persisting)
+        lock (_persistLock)
         {
             var tail = _tail;
             var count = tail.Count;
@@ -195,20 +195,20 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
 
             // Create the file even without entries: a segment without an index would be read completely at the next
             // start.
-            if (_persisted < count || IsRequiredFileMissing())
+            if (_persistedCount < count || IsRequiredFileMissing())
             {
-                if (_isPart && !endsRebuild) _file.SetLength(fileLength + RebuildMarkerBytes);
+                if (_isBeingRebuilt && !endsRebuild) _file.SetLength(fileLength + RebuildMarkerBytes);
 
                 _mayHaveTornEnd = true;
-                var newEntriesStart = (_persisted - tail.First) * entryBytes;
-                var newEntries = tail.Entries.AsSpan(newEntriesStart, (count - _persisted) * entryBytes);
-                _file.Write((long)_persisted * entryBytes, newEntries);
+                var newEntriesStart = (_persistedCount - tail.First) * entryBytes;
+                var newEntries = tail.Entries.AsSpan(newEntriesStart, (count - _persistedCount) * entryBytes);
+                _file.Write((long)_persistedCount * entryBytes, newEntries);
                 _mayHaveTornEnd = false;
-                _persisted = count;
+                _persistedCount = count;
             }
-            if (_isPart && endsRebuild)
+            if (_isBeingRebuilt && endsRebuild)
             {
-                _isPart = false;
+                _isBeingRebuilt = false;
                 if (disk.FileLength(Path) != fileLength) _file.SetLength(fileLength);
             }
         }
@@ -221,7 +221,7 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
     public void Seal()
     {
         Persist(sync: false);
-        _tail = Tail.OfSealed(Count);
+        _tail = Tail.CreateSealed(Count);
         _writable = false;
     }
 
@@ -240,20 +240,20 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
         if (!_writable) throw new InvalidOperationException($"The index '{Path}' is sealed.");
         var entriesInMemory = tail.Count - tail.First;
         var first = tail.First;
-        if (entriesInMemory >= _maxInMemory)
+        if (entriesInMemory >= _maxEntriesInMemory)
         {
             Persist(sync: false, endsRebuild: false);
             // Keep the newer half in memory, because most lookups are near the log's end.
-            first = tail.Count - (_maxInMemory / 2);
+            first = tail.Count - (_maxEntriesInMemory / 2);
         }
 
-        var capacity = Math.Clamp(entriesInMemory * 2, FirstCapacity, _maxInMemory);
-        tail = Copy(tail, first, tail.Count, capacity);
+        var capacity = Math.Clamp(entriesInMemory * 2, FirstCapacity, _maxEntriesInMemory);
+        tail = CopyTail(tail, first, tail.Count, capacity);
         _tail = tail;
         return (tail.Count - first) * entryBytes;
     }
 
-    private Tail Copy(Tail tail, int first, int count, int capacity)
+    private Tail CopyTail(Tail tail, int first, int count, int capacity)
     {
         var entries = new byte[capacity * entryBytes];
         tail.Entries.AsSpan((first - tail.First) * entryBytes, (count - first) * entryBytes).CopyTo(entries);
@@ -262,7 +262,7 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
 
     private Tail ReadTail(int count)
     {
-        var first = Math.Max(0, count - (_maxInMemory / 2));
+        var first = Math.Max(0, count - (_maxEntriesInMemory / 2));
         var entries = new byte[(count - first) * entryBytes];
         if (entries.Length > 0 && _file.Read((long)first * entryBytes, entries) != entries.Length)
         {
@@ -271,7 +271,7 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
         return new Tail(first, entries, count);
     }
 
-    private void ReadFile(IDiskFile file, int index, Span<byte> entries)
+    private void ReadEntriesFromFile(IDiskFile file, int index, Span<byte> entries)
     {
         var bytesRead = file.Read((long)index * entryBytes, entries);
         entries[bytesRead..].Clear();
@@ -287,30 +287,30 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
         {
             var middle = (low + high) >>> 1;
             var probe = block[..entryBytes];
-            ReadFile(file, middle, probe);
-            if (KeyOf(probe) <= key) low = middle;
+            ReadEntriesFromFile(file, middle, probe);
+            if (ReadKey(probe) <= key) low = middle;
             else high = middle;
         }
         block = block[..((high - low) * entryBytes)];
-        ReadFile(file, low, block);
-        var found = FloorIn(block, key, entry);
+        ReadEntriesFromFile(file, low, block);
+        var found = FindFloorInBlock(block, key, entry);
         return found < 0 ? -1 : low + found;
     }
 
-    private int FloorIn(ReadOnlySpan<byte> entries, long key, Span<byte> entry)
+    private int FindFloorInBlock(ReadOnlySpan<byte> entries, long key, Span<byte> entry)
     {
         int low = 0, high = (entries.Length / entryBytes) - 1;
         while (low <= high)
         {
             var middle = (low + high) >>> 1;
-            if (KeyOf(entries[(middle * entryBytes)..]) <= key) low = middle + 1;
+            if (ReadKey(entries[(middle * entryBytes)..]) <= key) low = middle + 1;
             else high = middle - 1;
         }
         if (high >= 0) entries.Slice(high * entryBytes, entryBytes).CopyTo(entry);
         return high;
     }
 
-    private long KeyOf(ReadOnlySpan<byte> entry)
+    private long ReadKey(ReadOnlySpan<byte> entry)
     {
         if (keyBytes == sizeof(int))
         {
@@ -331,6 +331,6 @@ internal sealed class IndexFile(IDisk disk, string path, int entryBytes, int key
         public int First => first;
         public byte[] Entries => entries;
 
-        public static Tail OfSealed(int count) => new(count, [], count);
+        public static Tail CreateSealed(int count) => new(count, [], count);
     }
 }

@@ -11,14 +11,14 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
 {
     private const int Closed = -1;
     private readonly Lock _lock = new();
-    private readonly Lock _syncing = new();
+    private readonly Lock _syncLock = new();
     private IDiskFile? _file;
     private int _holders = Closed;
-    private volatile bool _usedOfLate;
-    private volatile bool _written;
-    private bool _existed;
+    private volatile bool _wasRecentlyUsed;
+    private volatile bool _hasUnsyncedWrites;
+    private bool _wasOpenedBefore;
     private bool _disposed;
-    private bool _staysClosed;
+    private bool _isReopenPrevented;
 
     public string Path { get; private set; } = path;
 
@@ -41,7 +41,7 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
         try
         {
             file.Write(position, bytes);
-            _written = true;
+            _hasUnsyncedWrites = true;
         }
         finally
         {
@@ -49,36 +49,36 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
         }
     }
 
-    public void SetLength(long length) => Use(file =>
+    public void SetLength(long length) => RunWithOpenFile(file =>
     {
         file.SetLength(length);
-        _written = true;
+        _hasUnsyncedWrites = true;
     });
 
-    public void Sync() => Use(file => file.Sync());
+    public void Sync() => RunWithOpenFile(file => file.Sync());
 
     /// <summary>Syncs the file if this object has written to it since the last call. May run concurrently with the writer.</summary>
     public void SyncWritten()
     {
         // A second caller must wait too: the bytes are durable only when the first caller's sync ends.
-        lock (_syncing)
+        lock (_syncLock)
         {
-            if (!_written) return;
+            if (!_hasUnsyncedWrites) return;
             // Clear the flag before the sync, because the sync may miss concurrent writes.
-            _written = false;
+            _hasUnsyncedWrites = false;
             try
             {
                 Sync();
             }
             catch
             {
-                _written = true;
+                _hasUnsyncedWrites = true;
                 throw;
             }
         }
     }
 
-    public void Evict(long position, long length) => Use(file => file.Evict(position, length));
+    public void Evict(long position, long length) => RunWithOpenFile(file => file.Evict(position, length));
 
     /// <summary>Opens the file if it is closed, and keeps it open until <see cref="Release"/>.</summary>
     public IDiskFile Hold() => HoldIfOpen() ?? OpenAndHold();
@@ -86,7 +86,7 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
     /// <summary>Like <see cref="Hold"/>; null if the file is closed.</summary>
     public IDiskFile? HoldIfOpen()
     {
-        if (!_usedOfLate) _usedOfLate = true;
+        if (!_wasRecentlyUsed) _wasRecentlyUsed = true;
         for (var holders = Volatile.Read(ref _holders); holders >= 0; holders = Volatile.Read(ref _holders))
         {
             if (Interlocked.CompareExchange(ref _holders, holders + 1, holders) == holders) return _file!;
@@ -102,14 +102,14 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
     public bool IsClosed => Volatile.Read(ref _holders) < 0;
 
     /// <summary>Whether <see cref="PreventReopen"/> was called.</summary>
-    public bool IsReopenPrevented => Volatile.Read(ref _staysClosed);
+    public bool IsReopenPrevented => Volatile.Read(ref _isReopenPrevented);
 
     /// <summary>Closes the file if it is not held and has not been used since the last call.</summary>
     /// <returns>False when it stays open.</returns>
     public bool CloseIfIdle()
     {
-        if (!_usedOfLate) return TryClose();
-        _usedOfLate = false;
+        if (!_wasRecentlyUsed) return TryClose();
+        _wasRecentlyUsed = false;
         return false;
     }
 
@@ -126,7 +126,7 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
     /// <summary>Prevents opening the file again, because another log may soon use its path. Readers that have it open can continue.</summary>
     public void PreventReopen()
     {
-        lock (_lock) _staysClosed = true;
+        lock (_lock) _isReopenPrevented = true;
     }
 
     public void Delete()
@@ -146,7 +146,7 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
         }
     }
 
-    private void Use(Action<IDiskFile> action)
+    private void RunWithOpenFile(Action<IDiskFile> action)
     {
         var file = Hold();
         try
@@ -171,12 +171,12 @@ internal sealed class LazyFile(IDisk disk, string path, bool keepOpen = true) : 
                 Interlocked.Increment(ref _holders);
                 return _file!;
             }
-            if (_staysClosed) throw new FileNotFoundException("The log of this file is closed.", Path);
+            if (_isReopenPrevented) throw new FileNotFoundException("The log of this file is closed.", Path);
             // A log file that has disappeared since it was first opened is an error. Do not replace it with an empty file.
-            var mode = _existed && keepOpen ? FileOpenMode.Existing : FileOpenMode.ReadWrite;
+            var mode = _wasOpenedBefore && keepOpen ? FileOpenMode.Existing : FileOpenMode.ReadWrite;
             file = disk.Open(Path, mode);
             _file = file;
-            _existed = true;
+            _wasOpenedBefore = true;
             Volatile.Write(ref _holders, 1);
         }
         if (keepOpen) disk.OpenFiles.Add(this);

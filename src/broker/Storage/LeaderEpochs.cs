@@ -23,10 +23,10 @@ public sealed class LeaderEpochs
 {
     private readonly IDisk _disk;
     private readonly string _path;
-    private readonly Lock _writing = new();
+    private readonly Lock _writeLock = new();
     private ImmutableArray<EpochStart> _starts = [];
     private volatile bool _unsynced;
-    private bool _isDeferred;
+    private bool _isWriteDeferred;
     private bool _closed;
 
     private LeaderEpochs(IDisk disk, string folder)
@@ -42,7 +42,7 @@ public sealed class LeaderEpochs
     /// <summary>Null before the first batch.</summary>
     public int? Latest => History.Latest;
 
-    internal uint Checksum => Crc32C.Compute(Encoding.ASCII.GetBytes(string.Join('\n', Lines())));
+    internal uint Checksum => Crc32C.Compute(Encoding.ASCII.GetBytes(string.Join('\n', FormatLines())));
 
     internal bool IsSynced => !_unsynced;
 
@@ -59,7 +59,7 @@ public sealed class LeaderEpochs
     /// </summary>
     internal bool Assign(int epoch, long startOffset, bool write = true)
     {
-        var isNew = Update(History.Begin(epoch, startOffset), write: false);
+        var isNew = UpdateHistory(History.Begin(epoch, startOffset), write: false);
         // In place, because a start or a failover begins an epoch in thousands of logs.
         if (isNew && write) Write(sync: false, inPlace: true);
         return isNew;
@@ -101,39 +101,39 @@ public sealed class LeaderEpochs
 
         var before = _starts.Where(start => start.StartOffset < seen[0].StartOffset && start.Epoch <= seen[0].Epoch);
         var after = _starts.Where(start => start.StartOffset >= endOffset && start.Epoch > seen[^1].Epoch);
-        Replace([.. before.Concat(seen).Concat(after).DistinctBy(start => start.Epoch)]);
+        ReplaceStarts([.. before.Concat(seen).Concat(after).DistinctBy(start => start.Epoch)]);
         TruncateFromStart(logStartOffset);
     }
 
     /// <returns>True if an epoch was removed.</returns>
-    internal bool TruncateFromEnd(long endOffset, bool write = true) => Update(History.TruncateFromEnd(endOffset), write);
+    internal bool TruncateFromEnd(long endOffset, bool write = true) => UpdateHistory(History.TruncateFromEnd(endOffset), write);
 
     /// <inheritdoc cref="EpochHistory.TruncateFromStart"/>
-    internal void TruncateFromStart(long startOffset) => Update(History.TruncateFromStart(startOffset), write: true);
+    internal void TruncateFromStart(long startOffset) => UpdateHistory(History.TruncateFromStart(startOffset), write: true);
 
     internal void Clear()
     {
-        if (!_starts.IsEmpty) Replace([]);
+        if (!_starts.IsEmpty) ReplaceStarts([]);
     }
 
     internal void Write(bool sync, bool inPlace = false)
     {
         // The flusher's thread and the log's writer may both write the file.
-        lock (_writing)
+        lock (_writeLock)
         {
             if (_closed) return;
             // The caller syncs the folder afterwards, once for all files of the log.
-            if (inPlace) _disk.Overwrite(_path, TextCheckpoint.ContentOf(Lines()));
-            else TextCheckpoint.Write(_disk, _path, Lines(), sync, syncFolder: false);
+            if (inPlace) _disk.Overwrite(_path, TextCheckpoint.FormatContent(FormatLines()));
+            else TextCheckpoint.Write(_disk, _path, FormatLines(), sync, syncFolder: false);
             _unsynced = !sync;
-            _isDeferred = false;
+            _isWriteDeferred = false;
         }
     }
 
     /// <summary>Leaves a change to the next write or flush of the list, or to <see cref="WriteDeferred"/>.</summary>
     internal void DeferWrite()
     {
-        _isDeferred = true;
+        _isWriteDeferred = true;
         _unsynced = true;
     }
 
@@ -141,7 +141,7 @@ public sealed class LeaderEpochs
 
     internal void WriteDeferred()
     {
-        if (_isDeferred) Write(sync: false);
+        if (_isWriteDeferred) Write(sync: false);
     }
 
     internal void Sync()
@@ -152,20 +152,20 @@ public sealed class LeaderEpochs
     /// <summary>Stops all further writes, because the path may soon belong to another log.</summary>
     internal void Close()
     {
-        lock (_writing) _closed = true;
+        lock (_writeLock) _closed = true;
     }
 
-    private IEnumerable<string> Lines() => _starts.Select(start => string.Create(CultureInfo.InvariantCulture, $"{start.Epoch} {start.StartOffset}"));
+    private IEnumerable<string> FormatLines() => _starts.Select(start => string.Create(CultureInfo.InvariantCulture, $"{start.Epoch} {start.StartOffset}"));
 
     /// <returns>False if nothing has changed.</returns>
-    private bool Update(EpochHistory history, bool write)
+    private bool UpdateHistory(EpochHistory history, bool write)
     {
         if (history.Starts == _starts) return false;
-        Replace(history.Starts, write);
+        ReplaceStarts(history.Starts, write);
         return true;
     }
 
-    private void Replace(ImmutableArray<EpochStart> starts, bool write = true)
+    private void ReplaceStarts(ImmutableArray<EpochStart> starts, bool write = true)
     {
         _starts = starts;
         if (write) Write(sync: false);
@@ -177,7 +177,7 @@ public sealed class LeaderEpochs
         var starts = ImmutableArray.CreateBuilder<EpochStart>(entries.Count);
         foreach (var entry in entries)
         {
-            if (!TextCheckpoint.TryInt(entry[0], out var epoch) || !TextCheckpoint.TryLong(entry[1], out var offset)) return false;
+            if (!TextCheckpoint.TryParseInt(entry[0], out var epoch) || !TextCheckpoint.TryParseLong(entry[1], out var offset)) return false;
             if (starts.Count > 0)
             {
                 var previous = starts[^1];

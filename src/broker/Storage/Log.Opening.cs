@@ -90,7 +90,7 @@ public sealed partial class Log
         foreach (var producer in reopened._producers.States.Producers.Values)
         {
             producer.AppendedAt = Environment.MonotonicNow;
-            if (_producers.States.Producers.TryGetValue(producer.ProducerId, out var previousState)) producer.RecallFrom(previousState);
+            if (_producers.States.Producers.TryGetValue(producer.ProducerId, out var previousState)) producer.PrependBatchesFrom(previousState);
         }
 
         reopened._folder.IsNew = _folder.IsNew;

@@ -11,7 +11,7 @@ internal sealed class LogAppender(
     /// <summary>A block or two for each index and each small file that a roll writes.</summary>
     private const int RollBytes = 32 << 10;
 
-    private long _rollJitterMs = NextRollJitter(folder);
+    private long _rollJitterMs = ChooseRollJitterMs(folder);
 
     /// <inheritdoc cref="Log.Append"/>
     public AppendResult AppendAsLeader(Span<byte> batch, int leaderEpoch, AppendOrigin origin, long entry)
@@ -26,11 +26,11 @@ internal sealed class LogAppender(
         {
             return Reject(ErrorCode.RecordListTooLarge, $"The batch of {batch.Length} bytes is larger than segment.bytes ({maxBytes}).");
         }
-        var marker = MarkerOf(header, batch);
+        var marker = TryReadMarker(header, batch);
         if (header.HasProducerId)
         {
-            var error = producers.States.Check(header, origin, marker, entry, out var original, out var message);
-            if (error == ErrorCode.DuplicateSequenceNumber) return ResultOfDuplicate(batch, header, original);
+            var error = producers.States.ValidateBatch(header, origin, marker, entry, out var original, out var message);
+            if (error == ErrorCode.DuplicateSequenceNumber) return HandleDuplicate(batch, header, original);
             if (error != ErrorCode.None) return Reject(error, message);
         }
 
@@ -41,14 +41,14 @@ internal sealed class LogAppender(
             if (ShouldRoll(header, pendingBytes: 0)) RollAt(header.BaseOffset);
             var active = segments.Active;
             WriteRecords(active, batch);
-            Index(active, header, marker, active.Size);
+            IndexBatch(active, header, marker, active.Size);
             segments.Publish(header.NextOffset, active.Size + batch.Length);
         }
         catch (Exception error) when (error.IsDiskErrorOrShortage())
         {
             throw FailAppend(error);
         }
-        return ResultOf(header);
+        return CreateResult(header);
     }
 
     /// <summary>Gives a batch its offsets and its leader epoch.</summary>
@@ -64,7 +64,7 @@ internal sealed class LogAppender(
     }
 
     public bool IsNextOfProducer(in RecordBatchHeader header) =>
-        producers.States.Check(header, AppendOrigin.Client, marker: null, Log.AnyTransaction, out _, out _) == ErrorCode.None;
+        producers.States.ValidateBatch(header, AppendOrigin.Client, marker: null, Log.AnyTransaction, out _, out _) == ErrorCode.None;
 
     /// <summary>Whether a stamped batch begins neither a segment nor a leader epoch.</summary>
     public bool ContinuesActiveSegment(in RecordBatchHeader header, int pendingBytes) =>
@@ -84,7 +84,7 @@ internal sealed class LogAppender(
         }
     }
 
-    public AppendResult ResultOf(in RecordBatchHeader header)
+    public AppendResult CreateResult(in RecordBatchHeader header)
     {
         var hasAppendTime = header.TimestampType == TimestampType.LogAppendTime;
         var appendTime = hasAppendTime ? header.MaxTimestamp : RecordBatchHeader.None;
@@ -95,7 +95,7 @@ internal sealed class LogAppender(
     public AppendResult AppendAsFollower(ReadOnlySpan<byte> batches, int leaderEpoch)
     {
         folder.ThrowIfUnusable();
-        var error = ValidateFetched(batches, leaderEpoch, out var validBytes, out var message);
+        var error = ValidateFetchedBatches(batches, leaderEpoch, out var validBytes, out var message);
         if (error != ErrorCode.None) return Reject(error, message);
         if (validBytes == 0) return CreateResultWithoutOffsets(ErrorCode.None, message: null);
 
@@ -139,9 +139,9 @@ internal sealed class LogAppender(
         StorageEvents.Rolled(folder.Environment.Logger, folder.TopicPartition, baseOffset);
     }
 
-    public void RenewRollJitter() => _rollJitterMs = NextRollJitter(folder);
+    public void RenewRollJitter() => _rollJitterMs = ChooseRollJitterMs(folder);
 
-    private static long NextRollJitter(LogFolder folder)
+    private static long ChooseRollJitterMs(LogFolder folder)
     {
         if (folder.Settings.SegmentJitterMs <= 0)
         {
@@ -152,7 +152,7 @@ internal sealed class LogAppender(
         return folder.Environment.NextRandom() % Math.Max(1, maxJitterMs);
     }
 
-    private static EndTransactionMarker? MarkerOf(in RecordBatchHeader header, ReadOnlySpan<byte> batch) =>
+    private static EndTransactionMarker? TryReadMarker(in RecordBatchHeader header, ReadOnlySpan<byte> batch) =>
         header.IsControl && EndTransactionMarker.TryRead(batch, out var marker) ? marker : null;
 
     private AppendResult Reject(ErrorCode error, string? message) => CreateResultWithoutOffsets(error, message);
@@ -160,10 +160,10 @@ internal sealed class LogAppender(
     private AppendResult CreateResultWithoutOffsets(ErrorCode error, string? message) =>
         new(error, BaseOffset: -1, LastOffset: -1, offsets.Start, LogAppendTimeMs: -1, IsDuplicate: false, message);
 
-    private AppendResult ResultOfDuplicate(ReadOnlySpan<byte> batch, in RecordBatchHeader header, in ProducerBatch original)
+    private AppendResult HandleDuplicate(ReadOnlySpan<byte> batch, in RecordBatchHeader header, in ProducerBatch original)
     {
         var mayShareProducerIds = folder.Settings is { MayShareProducerIds: true } or { OwnFromEpoch: > 0 };
-        if (mayShareProducerIds && HasOtherRecords(original, batch))
+        if (mayShareProducerIds && HasDifferentRecords(original, batch))
         {
             return Reject(
                 ErrorCode.OutOfOrderSequenceNumber,
@@ -176,7 +176,7 @@ internal sealed class LogAppender(
     // A running producer cannot be made to take a new id. If it got its id here before mirroring began, a producer of
     // the source cluster may have the same id, so equal sequences do not prove a duplicate. Timestamps are not
     // compared, because some clients set them again when they retry.
-    private bool HasOtherRecords(in ProducerBatch stored, ReadOnlySpan<byte> batch)
+    private bool HasDifferentRecords(in ProducerBatch stored, ReadOnlySpan<byte> batch)
     {
         using var slice = reader.Read(stored.FirstOffset, stored.LastOffset + 1, maxBytes: 0, atLeastOneBatch: true, out _);
         if (slice is null) return false;
@@ -203,7 +203,7 @@ internal sealed class LogAppender(
         (XxHash3.HashToUInt64(record.Key), XxHash3.HashToUInt64(record.Value));
 
     /// <param name="validBytes">Without an error, the length of the batches that are to be appended.</param>
-    private ErrorCode ValidateFetched(ReadOnlySpan<byte> batches, int leaderEpoch, out int validBytes, out string? message)
+    private ErrorCode ValidateFetchedBatches(ReadOnlySpan<byte> batches, int leaderEpoch, out int validBytes, out string? message)
     {
         validBytes = 0;
         message = null;
@@ -224,7 +224,7 @@ internal sealed class LogAppender(
                 message = $"The batch at offset {header.BaseOffset} has epoch {header.LeaderEpoch}, and came from the leader of epoch {leaderEpoch}.";
                 return ErrorCode.UnknownLeaderEpoch;
             }
-            message = FaultOf(header, rest[..header.SizeInBytes], endOffset, lastEpoch);
+            message = FindBatchFault(header, rest[..header.SizeInBytes], endOffset, lastEpoch);
             if (message is not null) return ErrorCode.CorruptMessage;
             validBytes += header.SizeInBytes;
             endOffset = header.NextOffset;
@@ -234,7 +234,7 @@ internal sealed class LogAppender(
     }
 
     /// <returns>Null if the batch is intact and continues a log with this end offset and last epoch.</returns>
-    private static string? FaultOf(in RecordBatchHeader header, ReadOnlySpan<byte> batch, long endOffset, int lastEpoch)
+    private static string? FindBatchFault(in RecordBatchHeader header, ReadOnlySpan<byte> batch, long endOffset, int lastEpoch)
     {
         var offset = header.BaseOffset;
         if (header.LastOffsetDelta < 0 || offset < endOffset) return $"The batch at offset {offset} does not follow the log end offset {endOffset}.";
@@ -277,8 +277,8 @@ internal sealed class LogAppender(
         {
             RecordBatchHeader.TryRead(run[position..], out header);
             epochs.Assign(header.LeaderEpoch, header.BaseOffset);
-            var marker = MarkerOf(header, run.Slice(position, header.SizeInBytes));
-            Index(active, header, marker, start + position);
+            var marker = TryReadMarker(header, run.Slice(position, header.SizeInBytes));
+            IndexBatch(active, header, marker, start + position);
         }
         segments.Publish(header.NextOffset, start + run.Length);
     }
@@ -299,10 +299,10 @@ internal sealed class LogAppender(
     }
 
     /// <summary>Adds a written batch to the segment's indexes and to the producer state.</summary>
-    private void Index(Segment active, in RecordBatchHeader header, in EndTransactionMarker? marker, int position)
+    private void IndexBatch(Segment active, in RecordBatchHeader header, in EndTransactionMarker? marker, int position)
     {
         if (Invariant.Enabled) Invariant.Check(header.BaseOffset >= producers.States.EndOffset && active.CanHold(header.LastOffset));
-        active.Index(header, position, folder.Settings.IndexIntervalBytes);
+        active.IndexBatch(header, position, folder.Settings.IndexIntervalBytes);
         var states = producers.States;
         if (!header.HasProducerId)
         {

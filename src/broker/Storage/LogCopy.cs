@@ -43,7 +43,7 @@ public sealed class LogCopy(Log source, Log target)
     public bool Step(int maxBytes)
     {
         var truncations = source.Segments.Truncations;
-        var wasTruncated = CutWhatParts();
+        var wasTruncated = TruncateDivergentRecords();
         if (wasTruncated)
         {
             // Flush the truncation. Otherwise a crash could bring the removed records back, below those that are copied next.
@@ -113,7 +113,7 @@ public sealed class LogCopy(Log source, Log target)
 
     /// <summary>Truncates the target where it diverges from the source.</summary>
     /// <returns>Whether anything was removed.</returns>
-    private bool CutWhatParts()
+    private bool TruncateDivergentRecords()
     {
         var previousEndOffset = target.LogEndOffset;
         while (target.LeaderEpochs.Latest is { } epoch)

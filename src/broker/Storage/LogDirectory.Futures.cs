@@ -18,9 +18,9 @@ public sealed partial class LogDirectory
     /// <summary>
     /// Creates the log of a future replica, or returns the existing one. A future log left by a deleted topic with the same name is deleted.
     /// </summary>
-    public Log OpenFuture(TopicPartition topicPartition, Guid topicId, LogSettings settings) => Guarded(() =>
+    public Log OpenFuture(TopicPartition topicPartition, Guid topicId, LogSettings settings) => GuardDiskAccess(() =>
     {
-        lock (_opening)
+        lock (_openLock)
         {
             if (_futures.TryGetValue(topicPartition, out var existingLog) && existingLog.TopicId == topicId) return existingLog;
             DeleteFuture(topicPartition);
@@ -49,7 +49,7 @@ public sealed partial class LogDirectory
     {
         if (!_futures.TryRemove(topicPartition, out var log)) return;
         log.Dispose();
-        Guarded(() => _folders.Delete(topicPartition, log.Folder));
+        GuardDiskAccess(() => _folders.Delete(topicPartition, log.Folder));
     }
 
     /// <summary>Makes a future replica the partition's log in this directory. It is made durable before it gets the partition's name.</summary>
@@ -58,21 +58,21 @@ public sealed partial class LogDirectory
     /// marker nor which markers are not committed yet.
     /// </param>
     /// <returns>A new <see cref="Log"/> with the same records; the future log is closed.</returns>
-    public Log PromoteFuture(Log source, LogSettings settings) => Guarded(() =>
+    public Log PromoteFuture(Log source, LogSettings settings) => GuardDiskAccess(() =>
     {
-        lock (_opening)
+        lock (_openLock)
         {
             var topicPartition = source.TopicPartition;
             var future = _futures[topicPartition];
             future.Close();
             var folder = _folders.ChoosePath(topicPartition);
-            _checkpoints.Free(topicPartition);
+            _checkpoints.RemoveStaleEntries(topicPartition);
             _folders.Move(future.Folder, folder);
             _futures.TryRemove(topicPartition, out _);
             try
             {
                 _environment.Disk.SyncFolder(FullPath);
-                return OpenPromoted(folder, future, source, settings);
+                return OpenPromotedLog(folder, future, source, settings);
             }
             catch (Exception error) when (error.IsShortage())
             {
@@ -83,7 +83,7 @@ public sealed partial class LogDirectory
         }
     });
 
-    private Log OpenPromoted(string folder, Log future, Log source, LogSettings settings)
+    private Log OpenPromotedLog(string folder, Log future, Log source, LogSettings settings)
     {
         var recovery = new LogRecovery(CleanShutdown: true, future.LogEndOffset, future.LogStartOffset, future.HighWatermark) { IsReplica = true };
         var log = Log.Open(folder, settings, _environment, recovery, replaced: source);
@@ -106,7 +106,7 @@ public sealed partial class LogDirectory
         }
     }
 
-    private void LoadFuture(string folder, Func<TopicPartition, LogSettings> settings)
+    private void LoadFutureLog(string folder, Func<TopicPartition, LogSettings> settings)
     {
         LogFiles.TryParseFolder(Path.GetFileName(folder), out var partition, out _);
         // A future log has no checkpoint, so after a crash every batch is checked. That is cheaper than copying it again.

@@ -37,11 +37,11 @@ public sealed partial class LogDirectory : IDisposable
     internal const int MaxUnusedOpenLogs = 200;
 
     private readonly LogEnvironment _environment;
-    private readonly IDisposable _lock;
+    private readonly IDisposable _directoryLock;
     private readonly DirectoryCheckpoints _checkpoints;
     private readonly TopicIdFile _topicIds;
     private readonly PartitionFolders _folders;
-    private readonly Lock _opening = new();
+    private readonly Lock _openLock = new();
 
     // Concurrency level 1, because each new log reads Count, which takes all of the dictionary's locks.
     private readonly ConcurrentDictionary<TopicPartition, Log> _logs = new(concurrencyLevel: 1, capacity: 0);
@@ -51,7 +51,7 @@ public sealed partial class LogDirectory : IDisposable
         FullPath = path;
         Identity = identity;
         _environment = environment;
-        _lock = directoryLock;
+        _directoryLock = directoryLock;
         _checkpoints = new DirectoryCheckpoints(environment, path, () => _logs.Select(entry => entry.Value));
         _topicIds = new TopicIdFile(environment.Disk, path, _logs);
         _folders = new PartitionFolders(environment, path);
@@ -102,7 +102,7 @@ public sealed partial class LogDirectory : IDisposable
                 return false;
             }
             var isNew = !disk.FileExists(Path.Combine(path, MetaProperties.FileName));
-            if (!TryIdentify(disk, path, clusterId, nodeId, environment, out var identity, out problem))
+            if (!TryReadOrCreateIdentity(disk, path, clusterId, nodeId, environment, out var identity, out problem))
             {
                 directoryLock.Dispose();
                 return false;
@@ -127,9 +127,9 @@ public sealed partial class LogDirectory : IDisposable
     /// Writes the broker's new epoch into the clean-shutdown marker, if the marker exists. A process that ends before it has loaded its logs has lost
     /// nothing, and the next process needs this epoch to prove that to the controller.
     /// </summary>
-    public void Registered(long brokerEpoch) => Guarded(() =>
+    public void Registered(long brokerEpoch) => GuardDiskAccess(() =>
     {
-        if (_environment.Disk.FileExists(Path.Combine(FullPath, CleanShutdownFile))) WriteMarker(brokerEpoch);
+        if (_environment.Disk.FileExists(Path.Combine(FullPath, CleanShutdownFile))) WriteCleanShutdownMarker(brokerEpoch);
     });
 
     /// <summary>Whether this directory was empty at a start that lacked the other one. It may be the mount point of that disk.</summary>
@@ -137,7 +137,7 @@ public sealed partial class LogDirectory : IDisposable
 
     /// <summary>Makes <see cref="MayStandInFor"/> true at later starts too, when this directory has logs of its own.</summary>
     public void MarkAsStandInFor(Guid directoryId) =>
-        Guarded(() => _environment.Disk.Replace(GetStandInMarkerPath(directoryId), [], sync: true));
+        GuardDiskAccess(() => _environment.Disk.Replace(GetStandInMarkerPath(directoryId), [], sync: true));
 
     /// <summary>Tries to write a file. A quota or a lack of inodes fills a disk that shows free bytes.</summary>
     public bool IsTooFullForFile()
@@ -156,17 +156,17 @@ public sealed partial class LogDirectory : IDisposable
     /// <summary>Opens all partition folders in parallel, then deletes the clean-shutdown marker, because this process may now append.</summary>
     /// <param name="settings">Also called for topics that no longer exist. The caller must set aside logs that the metadata does not know.</param>
     /// <param name="threads">The broker's <c>num.recovery.threads.per.data.dir</c>.</param>
-    public LoadReport LoadLogs(Func<TopicPartition, LogSettings> settings, int threads) => Guarded(() =>
+    public LoadReport LoadLogs(Func<TopicPartition, LogSettings> settings, int threads) => GuardDiskAccess(() =>
     {
         var scan = FolderScan.Take(_environment.Disk, FullPath);
         foreach (var folder in scan.ToDelete) _folders.DeleteMarked(folder);
         MissingLogs = _checkpoints.KnownEnds.ExceptBy(scan.Partitions.Keys, entry => entry.Key).ToDictionary();
-        Recover(scan.Partitions, settings, threads);
+        RecoverLogs(scan.Partitions, settings, threads);
         // Lower the checkpoints of logs that lost records to damage or a crash. Otherwise the next start would treat new records at those offsets as
         // durable, committed or compacted.
-        foreach (var log in _logs.Values) _checkpoints.Lower(log);
-        _checkpoints.ReplaceLost();
-        InParallel(scan.Futures, threads, folder => LoadFuture(folder, settings));
+        foreach (var log in _logs.Values) _checkpoints.LowerAfterTruncation(log);
+        _checkpoints.ReplaceLostRecoveryPoints();
+        RunInParallel(scan.Futures, threads, folder => LoadFutureLog(folder, settings));
         // Delete the marker only now. Opening a cleanly closed log does not change it, so the marker stays valid during loading.
         _environment.Disk.DeleteFile(Path.Combine(FullPath, CleanShutdownFile));
         _environment.Disk.SyncFolder(FullPath);
@@ -176,9 +176,9 @@ public sealed partial class LogDirectory : IDisposable
 
     /// <summary>Creates or opens one partition's log; the folder's name is made durable.</summary>
     /// <param name="syncsName">False if the caller calls <see cref="BindNewLog"/> before the log is used.</param>
-    public Log OpenLog(TopicPartition topicPartition, LogSettings settings, bool syncsName = true) => Guarded(() =>
+    public Log OpenLog(TopicPartition topicPartition, LogSettings settings, bool syncsName = true) => GuardDiskAccess(() =>
     {
-        lock (_opening)
+        lock (_openLock)
         {
             if (_logs.TryGetValue(topicPartition, out var existingLog)) return existingLog;
             ObjectDisposedException.ThrowIf(_checkpoints.IsClosed, this);
@@ -186,7 +186,7 @@ public sealed partial class LogDirectory : IDisposable
             Log log;
             if (_environment.Disk.FolderExists(folder))
             {
-                var recovery = _checkpoints.RecoveryOf(topicPartition, WasCleanShutdown);
+                var recovery = _checkpoints.GetRecoveryState(topicPartition, WasCleanShutdown);
                 log = Log.Open(folder, settings, _environment, recovery);
             }
             else
@@ -195,26 +195,26 @@ public sealed partial class LogDirectory : IDisposable
             }
 
             if (syncsName) _environment.Disk.SyncFolder(FullPath);
-            Add(log);
+            RegisterLog(log);
             return log;
         }
     });
 
     /// <summary>Replaces a log that <see cref="Log.IsInterrupted"/>. The caller must keep it from being deleted meanwhile.</summary>
-    public Log ReopenLog(Log interrupted) => Guarded(() =>
+    public Log ReopenLog(Log interrupted) => GuardDiskAccess(() =>
     {
         var log = interrupted.Reopen();
         try
         {
             // The interrupted change may have been a truncation. Lower the checkpoints before any writer can find the new log.
-            _checkpoints.Lower(interrupted);
+            _checkpoints.LowerAfterTruncation(interrupted);
         }
         catch
         {
             log.Dispose();
             throw;
         }
-        Add(log);
+        RegisterLog(log);
         return log;
     });
 
@@ -232,7 +232,7 @@ public sealed partial class LogDirectory : IDisposable
         {
             _logs.TryRemove(KeyValuePair.Create(log.TopicPartition, log));
             log.Dispose();
-            if (error.IsShortage() && log.LogEndOffset == 0) Guarded(() => _folders.Delete(log.TopicPartition, log.Folder));
+            if (error.IsShortage() && log.LogEndOffset == 0) GuardDiskAccess(() => _folders.Delete(log.TopicPartition, log.Folder));
             throw;
         }
     }
@@ -247,32 +247,32 @@ public sealed partial class LogDirectory : IDisposable
 
     /// <summary>The quick first half of <see cref="DeleteLog"/>: closes the log and renames its folder.</summary>
     /// <returns>The folder to delete, which the next start does at the latest; null if there is no such log, or both are postponed.</returns>
-    public string? MarkDeleted(TopicPartition topicPartition) => MoveAside(topicPartition, _folders.MarkDeleted);
+    public string? MarkDeleted(TopicPartition topicPartition) => CloseLogAndMarkFolder(topicPartition, _folders.MarkDeleted);
 
     /// <param name="folder">From <see cref="MarkDeleted"/>.</param>
-    public void DeleteMarked(string folder) => Guarded(() => _folders.DeleteMarked(folder));
+    public void DeleteMarked(string folder) => GuardDiskAccess(() => _folders.DeleteMarked(folder));
 
     /// <summary>Renames and deletes the folders whose removal a shortage has postponed. Call it on a timer.</summary>
-    public void FinishRemovals() => Guarded(_folders.FinishRemovals);
+    public void FinishRemovals() => GuardDiskAccess(_folders.FinishRemovals);
 
     /// <summary>Closes the log of a partition that the metadata does not know, and renames its folder; the records stay there.</summary>
     /// <returns>The folder's new path; null when there is no such log.</returns>
-    public string? MarkStray(TopicPartition topicPartition) => MoveAside(topicPartition, _folders.MarkStray);
+    public string? MarkStray(TopicPartition topicPartition) => CloseLogAndMarkFolder(topicPartition, _folders.MarkStray);
 
     /// <summary>The volume's total and usable bytes, for DescribeLogDirs (KIP-827).</summary>
-    public (long TotalBytes, long UsableBytes) Space() => Guarded(() => _environment.Disk.Space(FullPath));
+    public (long TotalBytes, long UsableBytes) Space() => GuardDiskAccess(() => _environment.Disk.Space(FullPath));
 
     /// <summary>Checkpoints the recovery point, high watermark and log start offset of each log, for the next start.</summary>
-    public void WriteCheckpoints() => Guarded(_checkpoints.WriteChanged);
+    public void WriteCheckpoints() => GuardDiskAccess(_checkpoints.WriteChanged);
 
-    /// <inheritdoc cref="DirectoryCheckpoints.Lower"/>
-    public void LowerCheckpoints(Log log) => Guarded(() => _checkpoints.Lower(log));
+    /// <inheritdoc cref="DirectoryCheckpoints.LowerAfterTruncation"/>
+    public void LowerCheckpoints(Log log) => GuardDiskAccess(() => _checkpoints.LowerAfterTruncation(log));
 
     /// <inheritdoc cref="DirectoryCheckpoints.PersistStart"/>
-    public void PersistLogStart(Log log) => Guarded(() => _checkpoints.PersistStart(log));
+    public void PersistLogStart(Log log) => GuardDiskAccess(() => _checkpoints.PersistStart(log));
 
-    /// <inheritdoc cref="DirectoryCheckpoints.KeepCleaned"/>
-    internal void KeepCleaned() => Guarded(_checkpoints.KeepCleaned);
+    /// <inheritdoc cref="DirectoryCheckpoints.PersistCleanedOffsets"/>
+    internal void KeepCleaned() => GuardDiskAccess(_checkpoints.PersistCleanedOffsets);
 
     /// <summary>Closes every log, writes the checkpoints and the clean-shutdown marker if no log has failed, and unlocks the directory.</summary>
     /// <param name="brokerEpoch">-1 when it is not known.</param>
@@ -283,14 +283,14 @@ public sealed partial class LogDirectory : IDisposable
         {
             // Close in parallel: syncing many files at once costs the disk little more than syncing one.
             var options = new ParallelOptions { MaxDegreeOfParallelism = ClosingThreads };
-            Parallel.ForEach(GetLogsAndFutures(), options, TryClose);
+            Parallel.ForEach(GetLogsAndFutures(), options, CloseLogIgnoringFailure);
             FinishRemovals();
 
             var isCleanShutdown = GetLogsAndFutures().All(log => log.Failure is null) && !_folders.HasUnmarkedFolders;
             if (isCleanShutdown)
             {
-                Guarded(_checkpoints.Write);
-                Guarded(() => WriteMarker(brokerEpoch));
+                GuardDiskAccess(_checkpoints.Write);
+                GuardDiskAccess(() => WriteCleanShutdownMarker(brokerEpoch));
             }
         }
         finally
@@ -304,17 +304,17 @@ public sealed partial class LogDirectory : IDisposable
     {
         if (!_checkpoints.Close()) return;
         foreach (var log in GetLogsAndFutures()) log.Dispose();
-        _lock.Dispose();
+        _directoryLock.Dispose();
     }
 
     private IEnumerable<Log> GetLogsAndFutures() => _logs.Values.Concat(_futures.Values);
 
     private Log CreateLog(TopicPartition partition, string folder, LogSettings settings)
     {
-        _checkpoints.Free(partition);
+        _checkpoints.RemoveStaleEntries(partition);
         try
         {
-            var log = Log.Open(folder, settings, _environment, _checkpoints.RecoveryOf(partition, WasCleanShutdown));
+            var log = Log.Open(folder, settings, _environment, _checkpoints.GetRecoveryState(partition, WasCleanShutdown));
             log.MarkComplete();
             return log;
         }
@@ -325,22 +325,22 @@ public sealed partial class LogDirectory : IDisposable
         }
     }
 
-    private void Add(Log log)
+    private void RegisterLog(Log log)
     {
         if (_logs.Count >= MaxUnusedOpenLogs) log.Segments.Active.File.TryClose();
         _logs[log.TopicPartition] = log;
     }
 
-    private void Recover(IReadOnlyDictionary<TopicPartition, string> folders, Func<TopicPartition, LogSettings> settings, int threads)
+    private void RecoverLogs(IReadOnlyDictionary<TopicPartition, string> folders, Func<TopicPartition, LogSettings> settings, int threads)
     {
         var syncsWholeVolume = !WasCleanShutdown && folders.Count >= MinLogsForVolumeSync;
         using var volume = syncsWholeVolume ? _environment.Disk.TryOpenVolume(FullPath) : null;
         try
         {
-            InParallel(folders.Keys, threads, partition =>
+            RunInParallel(folders.Keys, threads, partition =>
             {
-                var recovery = _checkpoints.RecoveryOf(partition, WasCleanShutdown) with { CallerSyncs = volume is not null };
-                Add(Log.Open(folders[partition], settings(partition), _environment, recovery));
+                var recovery = _checkpoints.GetRecoveryState(partition, WasCleanShutdown) with { CallerSyncs = volume is not null };
+                RegisterLog(Log.Open(folders[partition], settings(partition), _environment, recovery));
             });
         }
         finally
@@ -354,7 +354,7 @@ public sealed partial class LogDirectory : IDisposable
 
     // A log that fails while closing has already reported to the error sink. The other logs still close, but the directory gets no
     // clean-shutdown marker.
-    private static void TryClose(Log log)
+    private static void CloseLogIgnoringFailure(Log log)
     {
         try
         {
@@ -366,7 +366,7 @@ public sealed partial class LogDirectory : IDisposable
         }
     }
 
-    private static bool TryIdentify(
+    private static bool TryReadOrCreateIdentity(
         IDisk disk, string path, string clusterId, int nodeId, LogEnvironment environment, out MetaProperties? identity, out string problem)
     {
         identity = MetaProperties.TryRead(disk, path, out problem);
@@ -406,21 +406,21 @@ public sealed partial class LogDirectory : IDisposable
         }
     }
 
-    private void WriteMarker(long brokerEpoch)
+    private void WriteCleanShutdownMarker(long brokerEpoch)
     {
         var content = Encoding.UTF8.GetBytes($"{{\"version\":0,\"brokerEpoch\":{brokerEpoch}}}");
         _environment.Disk.Replace(Path.Combine(FullPath, CleanShutdownFile), content, sync: true);
     }
 
-    private string? MoveAside(TopicPartition topicPartition, Func<TopicPartition, string, string?> markFolder)
+    private string? CloseLogAndMarkFolder(TopicPartition topicPartition, Func<TopicPartition, string, string?> markFolder)
     {
         if (!_logs.TryRemove(topicPartition, out var log)) return null;
         log.Dispose();
-        return Guarded(() => markFolder(topicPartition, log.Folder));
+        return GuardDiskAccess(() => markFolder(topicPartition, log.Folder));
     }
 
     /// <exception cref="LogIOException">The first one that an action threw. The other actions still run.</exception>
-    private static void InParallel<T>(IEnumerable<T> items, int threads, Action<T> action)
+    private static void RunInParallel<T>(IEnumerable<T> items, int threads, Action<T> action)
     {
         var failures = new ConcurrentQueue<LogIOException>();
         var pendingItems = new ConcurrentQueue<T>(items);
@@ -453,13 +453,13 @@ public sealed partial class LogDirectory : IDisposable
 
     private string GetStandInMarkerPath(Guid directoryId) => Path.Combine(FullPath, $"stands-in-for-{directoryId:N}");
 
-    private void Guarded(Action action) => Guarded(() =>
+    private void GuardDiskAccess(Action action) => GuardDiskAccess(() =>
     {
         action();
         return true;
     });
 
-    private T Guarded<T>(Func<T> function)
+    private T GuardDiskAccess<T>(Func<T> function)
     {
         try
         {

@@ -57,9 +57,9 @@ public static class LogFiles
     }
 
     /// <summary>The name to rename a partition's folder to before its files are deleted.</summary>
-    public static string DeletedFolder(TopicPartition topicPartition, Guid unique) => Marked(topicPartition, unique, DeletedFolderSuffix);
+    public static string DeletedFolder(TopicPartition topicPartition, Guid unique) => CreateMarkedFolderName(topicPartition, unique, DeletedFolderSuffix);
 
-    public static string StrayFolder(TopicPartition topicPartition, Guid unique) => Marked(topicPartition, unique, StrayFolderSuffix);
+    public static string StrayFolder(TopicPartition topicPartition, Guid unique) => CreateMarkedFolderName(topicPartition, unique, StrayFolderSuffix);
 
     /// <summary>
     /// The folder of a future replica. The name is never shortened, because the partition is parsed from it: see <see cref="HasFutureFolder"/>.
@@ -99,7 +99,7 @@ public static class LogFiles
         return uniqueId.Length == UniqueDigits && !uniqueId.ContainsAnyExcept("0123456789abcdef");
     }
 
-    private static string Marked(TopicPartition topicPartition, Guid unique, string mark)
+    private static string CreateMarkedFolderName(TopicPartition topicPartition, Guid unique, string mark)
     {
         var suffix = $"-{topicPartition.Partition}.{unique:N}{mark}";
         var topic = topicPartition.Topic;

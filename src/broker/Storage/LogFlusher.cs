@@ -29,7 +29,7 @@ internal sealed class LogFlusher(
 
     public void Flush(long upToOffset)
     {
-        lock (_flushLock) folder.Guard(() => SyncAll(upToOffset));
+        lock (_flushLock) folder.Guard(() => SyncAllFiles(upToOffset));
     }
 
     public void FlushRecords()
@@ -48,7 +48,7 @@ internal sealed class LogFlusher(
                 segments.Active.Seal(trim: folder.Settings.Preallocate);
                 var hasNewSnapshot = producers.WriteSnapshot(sync: true);
                 // A log that has not changed since it was opened needs no sync. On a large node that is true of most partitions.
-                var hasSyncedFolder = SyncAll(long.MaxValue);
+                var hasSyncedFolder = SyncAllFiles(long.MaxValue);
                 if (hasNewSnapshot && !hasSyncedFolder) folder.Disk.SyncFolder(folder.FullPath);
                 epochs.WriteDeferred();
                 completeness.WriteSummary(withActive: true);
@@ -96,7 +96,7 @@ internal sealed class LogFlusher(
         var targetOffset = offsets.End;
         var active = segments.Active;
         var needsFullSync = active != _flushedSegment || truncations != _syncedTruncations || !epochs.IsSynced;
-        if (needsFullSync) return SyncAll(long.MaxValue);
+        if (needsFullSync) return SyncAllFiles(long.MaxValue);
 
         if (targetOffset <= FlushedOffset || !active.TryAcquire()) return false;
         try
@@ -110,12 +110,12 @@ internal sealed class LogFlusher(
 
         // The indexes are not synced, and recovery rebuilds only from the segment that holds the recovery point. So
         // keep that point below the target offset, at which the next segment may begin.
-        OnSynced(targetOffset, recoveryPoint: targetOffset - 1, truncations);
+        RecordCompletedSync(targetOffset, recoveryPoint: targetOffset - 1, truncations);
         return true;
     }
 
     /// <returns>False when there was nothing to flush.</returns>
-    private bool SyncAll(long upToOffset)
+    private bool SyncAllFiles(long upToOffset)
     {
         var truncations = segments.Truncations;
         var active = segments.Active;
@@ -129,11 +129,11 @@ internal sealed class LogFlusher(
         if (active != _flushedSegment || truncations != _syncedTruncations) completeness.WriteSummary();
         folder.Disk.SyncFolder(folder.FullPath);
         if (targetOffset >= active.BaseOffset) _flushedSegment = active;
-        OnSynced(targetOffset, recoveryPoint: targetOffset, truncations);
+        RecordCompletedSync(targetOffset, recoveryPoint: targetOffset, truncations);
         return true;
     }
 
-    private void OnSynced(long offset, long recoveryPoint, int truncations)
+    private void RecordCompletedSync(long offset, long recoveryPoint, int truncations)
     {
         Volatile.Write(ref _lastFlushMs, folder.Environment.MonotonicMs);
         _syncedTruncations = truncations;
@@ -150,7 +150,7 @@ internal sealed class LogFlusher(
     {
         var allSegments = segments.All;
         // Start at the segment that holds the offset before the range, because a truncation may have shortened that segment.
-        for (var i = LogSegments.Floor(allSegments, from - 1); i < allSegments.Length && allSegments[i].BaseOffset <= to; i++)
+        for (var i = LogSegments.FindFloorIndex(allSegments, from - 1); i < allSegments.Length && allSegments[i].BaseOffset <= to; i++)
         {
             var segment = allSegments[i];
             if (!segment.TryAcquire()) continue;

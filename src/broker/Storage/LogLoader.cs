@@ -40,12 +40,12 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 {
     private readonly IDisk _disk = environment.Disk;
     private readonly List<Segment> _segments = [];
-    private readonly List<Segment> _rebuilt = [];
+    private readonly List<Segment> _rebuiltSegments = [];
     private readonly ProducerStates _producers = new() { OwnFromEpoch = settings.OwnFromEpoch };
     private LeaderEpochs _epochs = null!;
     private ImmutableArray<EpochStart> _storedEpochs;
     private LogSummary? _summary;
-    private Dictionary<long, SegmentSummary> _summaries = [];
+    private Dictionary<long, SegmentSummary> _segmentSummaries = [];
     private long _expectedEndOffset;
     private int _replayedEpoch = int.MinValue;
     private bool _epochsDamaged;
@@ -79,7 +79,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         FindSegments(files);
         var logEndOffset = RecoverSegments();
         SuspectShortenedSegments();
-        var hasRestoredFiles = DistrustRestoredSegments();
+        var hasRestoredFiles = MarkRestoredSegmentsForRewrite();
 
         var logStartOffset = RecoverLogStartOffset(areEpochsIntact);
         if (_segments.Count == 0 || logEndOffset < logStartOffset)
@@ -96,8 +96,8 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         RecoverProducers(logStartOffset, logEndOffset);
 
         _segments[^1].MakeWritable();
-        SyncRebuilt();
-        var gapsBelow = _summary?.GapsBelow ?? FindGapsOfKafka();
+        SyncRebuiltSegments();
+        var gapsBelow = _summary?.GapsBelow ?? FindEndOfKafkaCleanerGaps();
         foreach (var segment in _segments.SkipLast(1)) segment.File.TryClose();
 
         var isEndUnconfirmed = !recovery.CleanShutdown || recovery.CheckpointIsLost || hasRebuiltEpochs;
@@ -107,7 +107,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         {
             GapsBelow = gapsBelow,
             HasRebuiltEpochs = hasRebuiltEpochs,
-            HasStaleSummary = _segments.Exists(HasOtherTransactions),
+            HasStaleSummary = _segments.Exists(HasChangedTransactionIndex),
             MayBeIncomplete = recovery.IsReplica && mayHaveLostRecords,
             ExpectedEndOffset = hasLostEnd ? _expectedEndOffset : 0,
         };
@@ -127,12 +127,12 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         if (_epochsDamaged) StorageEvents.Unreadable(environment.Logger, Path.Combine(folder, LogFiles.LeaderEpochs));
 
         _summary = IsOwnReplica ? LogSummary.TryRead(_disk, folder) : null;
-        _summaries = _summary?.Segments.ToDictionary(segment => segment.BaseOffset) ?? [];
+        _segmentSummaries = _summary?.Segments.ToDictionary(segment => segment.BaseOffset) ?? [];
     }
 
     private long RecoverLogStartOffset(bool areEpochsIntact)
     {
-        var storedStart = StoredStartOffset(areEpochsIntact);
+        var storedStart = GetStoredStartOffset(areEpochsIntact);
         if (recovery.IsReplica) AddLostFirstSegment(storedStart, areEpochsIntact);
 
         var firstBaseOffset = _segments.Count > 0 ? _segments[0].BaseOffset : 0;
@@ -213,10 +213,10 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 
     // Sync before the first append, because the checkpointed recovery point claims that the rebuilt files are durable. Afterwards the whole log is
     // durable: the part below the recovery point already was, and the part above it was rebuilt.
-    private void SyncRebuilt()
+    private void SyncRebuiltSegments()
     {
-        if (_rebuilt.Count == 0) return;
-        var segments = _rebuilt.Where(_segments.Contains).ToList();
+        if (_rebuiltSegments.Count == 0) return;
+        var segments = _rebuiltSegments.Where(_segments.Contains).ToList();
         // Until the caller's sync, a crash makes the next start check the active segment again. It would trust the files of a sealed one.
         if (DefersSync && segments is [var onlySegment] && onlySegment == _segments[^1])
         {
@@ -255,12 +255,12 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             if (index >= _segments.Count - 1 || summary.BaseOffset < _segments[index].BaseOffset) continue;
             var segment = _segments[index];
             // The cleaner may have merged the two segments since the summary was written. The first one has another size then.
-            var isSuccessorMissing = segment.BaseOffset < summary.BaseOffset && SummaryOf(segment) is not null;
+            var isSuccessorMissing = segment.BaseOffset < summary.BaseOffset && FindSummary(segment) is not null;
             var isShortened = segment.BaseOffset == summary.BaseOffset && segment.Size < summary.Size;
             segment.IsSuspect |= isSuccessorMissing || isShortened;
 
             // Transactions that were aborted in the lost segment may have begun before it.
-            if (isSuccessorMissing && summary.TransactionsChecksum != 0) DistrustTransactions(segment);
+            if (isSuccessorMissing && summary.TransactionsChecksum != 0) MarkTransactionIndexDamaged(segment);
         }
     }
 
@@ -268,21 +268,21 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     /// Finds the files that an operator has put back from a copy: they are longer than at the shutdown, or new. The indexes and the list of epochs
     /// describe the log without their records.
     /// </summary>
-    private bool DistrustRestoredSegments()
+    private bool MarkRestoredSegmentsForRewrite()
     {
-        if (!recovery.CleanShutdown || _summaries.Count == 0) return false;
-        var restored = _segments.SkipLast(1).Where(segment => segment.Size > _summaries.GetValueOrDefault(segment.BaseOffset).Size).ToList();
-        restored.ForEach(DistrustTransactions);
+        if (!recovery.CleanShutdown || _segmentSummaries.Count == 0) return false;
+        var restored = _segments.SkipLast(1).Where(segment => segment.Size > _segmentSummaries.GetValueOrDefault(segment.BaseOffset).Size).ToList();
+        restored.ForEach(MarkTransactionIndexDamaged);
         return restored.Count > 0;
     }
 
-    private static void DistrustTransactions(Segment segment)
+    private static void MarkTransactionIndexDamaged(Segment segment)
     {
         segment.Transactions.MarkDamaged();
         segment.NeedsRewrite = true;
     }
 
-    private long StoredStartOffset(bool areEpochsIntact)
+    private long GetStoredStartOffset(bool areEpochsIntact)
     {
         // The first leader epoch begins at the log start offset, and so can replace a damaged checkpoint.
         if (recovery.LogStartIsLost && areEpochsIntact && _storedEpochs is [var firstEpoch, ..])
@@ -328,7 +328,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     }
 
     /// <returns>The offset up to which there are gaps between segments that a cleaner may have left; 0 if there is none.</returns>
-    private long FindGapsOfKafka()
+    private long FindEndOfKafkaCleanerGaps()
     {
         var isCompacted = settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact) || recovery.CleanedOffset > 0;
         if (!isCompacted || IsOwnReplica) return 0;
@@ -343,7 +343,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     private long RecoverSegments()
     {
         // Segments before this index are opened by their indexes. From it on, every batch is checked and replayed.
-        var firstToReplay = recovery.CleanShutdown ? _segments.Count : FirstSegmentToCheck();
+        var firstToReplay = recovery.CleanShutdown ? _segments.Count : FindFirstSegmentToReplay();
         if (firstToReplay == _segments.Count - 1 && IsUnchangedSinceClose(_segments[^1]))
         {
             firstToReplay++;
@@ -354,7 +354,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         {
             var segment = _segments[i];
             var isLast = i == _segments.Count - 1;
-            if (i < firstToReplay && !TryOpenTransactions(segment, isLast)) firstToReplay = i;
+            if (i < firstToReplay && !TryOpenTransactionIndex(segment, isLast)) firstToReplay = i;
 
             var isLastTrusted = i == firstToReplay - 1;
             if (i < firstToReplay && TryOpenWithoutRebuild(segment, isLast, isLastTrusted, out logEndOffset))
@@ -366,7 +366,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             if (i == firstToReplay)
             {
                 var previous = i > 0 ? _segments[i - 1] : null;
-                StartCheckingAt(segment, previous);
+                StartReplayAt(segment, previous);
             }
             else if (i > firstToReplay && _segments[i - 1].WasReplayedAcrossDamage)
             {
@@ -374,7 +374,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             }
 
             var nextBaseOffset = isLast ? long.MaxValue : _segments[i + 1].BaseOffset;
-            var isComplete = Rebuild(segment, replay: i >= firstToReplay, nextBaseOffset, out logEndOffset);
+            var isComplete = RebuildSegment(segment, replay: i >= firstToReplay, nextBaseOffset, out logEndOffset);
             if (!isComplete)
             {
                 // Delete all later segments: their records were appended after the lost ones, and would leave a hole.
@@ -391,28 +391,28 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     /// <param name="isLastTrusted">Whether this is the last segment that is not replayed.</param>
     private bool TryOpenWithoutRebuild(Segment segment, bool isLast, bool isLastTrusted, out long endOffset)
     {
-        if (!TryOpen(segment, readTail: isLastTrusted, out endOffset) || !MatchesSummary(segment))
+        if (!TryOpenIndexes(segment, readTail: isLastTrusted, out endOffset) || !MatchesSummary(segment))
         {
             return false;
         }
 
         if (isLast)
         {
-            return !EndsElsewhere(endOffset);
+            return !DiffersFromRecoveryPoint(endOffset);
         }
 
         if (isLastTrusted)
         {
-            CloseTimes(segment);
+            CompleteTimeIndex(segment);
         }
 
         return true;
     }
 
     /// <returns>False if all segments from here on must be replayed: aborted transactions follow from the batches of all producers.</returns>
-    private bool TryOpenTransactions(Segment segment, bool isLast)
+    private bool TryOpenTransactionIndex(Segment segment, bool isLast)
     {
-        var expectedChecksum = SummaryOf(segment)?.TransactionsChecksum;
+        var expectedChecksum = FindSummary(segment)?.TransactionsChecksum;
         if (segment.Transactions.TryOpen())
         {
             if (expectedChecksum is null || expectedChecksum == segment.Transactions.Checksum) return true;
@@ -420,14 +420,14 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 
         if (isLast || !recovery.IsReplica) return false;
         // A repair reads only this segment, and the start does not wait for it.
-        DistrustTransactions(segment);
+        MarkTransactionIndexDamaged(segment);
         StorageEvents.Unreadable(environment.Logger, segment.Transactions.File.Path);
         return true;
     }
 
-    private SegmentSummary? SummaryOf(Segment segment)
+    private SegmentSummary? FindSummary(Segment segment)
     {
-        if (_summaries.TryGetValue(segment.BaseOffset, out var summary) && summary.Size == segment.Size)
+        if (_segmentSummaries.TryGetValue(segment.BaseOffset, out var summary) && summary.Size == segment.Size)
         {
             return summary;
         }
@@ -436,13 +436,13 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     }
 
     /// <summary>A replay and the cleaner may differ on whether to list an aborted transaction that has no records left. Both are correct.</summary>
-    private bool HasOtherTransactions(Segment segment) =>
-        !segment.IsDamaged && SummaryOf(segment) is { } summary && summary.TransactionsChecksum != segment.Transactions.Checksum;
+    private bool HasChangedTransactionIndex(Segment segment) =>
+        !segment.IsDamaged && FindSummary(segment) is { } summary && summary.TransactionsChecksum != segment.Transactions.Checksum;
 
     /// <summary>A wrong timestamp would make retention delete the segment early, and then on all replicas.</summary>
     private bool MatchesSummary(Segment segment)
     {
-        if (SummaryOf(segment) is not { } summary)
+        if (FindSummary(segment) is not { } summary)
         {
             return true;
         }
@@ -451,7 +451,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     }
 
     /// <summary>A clean shutdown leaves the recovery point at the log's end.</summary>
-    private bool EndsElsewhere(long logEndOffset) =>
+    private bool DiffersFromRecoveryPoint(long logEndOffset) =>
         recovery is { IsReplica: true, CheckpointIsLost: false, RecoveryPoint: > 0 } && logEndOffset != recovery.RecoveryPoint;
 
     private bool MayBeCommitted(long offset)
@@ -469,7 +469,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 
     // Drop the producer snapshots and leader epochs from this segment on, and rebuild them from the batches. They may describe records that the crash
     // lost, or replaced with records that an earlier truncation had removed.
-    private void StartCheckingAt(Segment segment, Segment? previous)
+    private void StartReplayAt(Segment segment, Segment? previous)
     {
         _epochsChanged |= _epochs.TruncateFromEnd(segment.BaseOffset, write: false);
         // Neither the list nor a batch's epoch has a checksum. The lower of the two cannot make intact batches look like leftovers.
@@ -494,10 +494,10 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             return;
         }
         segment.WasReplayedAcrossDamage = true;
-        if (_producers.Count > 0) DistrustTransactions(segment);
+        if (_producers.Count > 0) MarkTransactionIndexDamaged(segment);
     }
 
-    private void Replay(Segment segment, BatchReader reader)
+    private void ReplayBatch(Segment segment, BatchReader reader)
     {
         _replayedEpoch = reader.Header.LeaderEpoch;
         _epochsChanged |= _epochs.Assign(reader.Header.LeaderEpoch, reader.Header.BaseOffset, write: false);
@@ -514,7 +514,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             new AbortedTransaction(aborted.ProducerId, aborted.FirstOffset, aborted.LastOffset, _producers.LastStableOffset(aborted)));
     }
 
-    private int FirstSegmentToCheck()
+    private int FindFirstSegmentToReplay()
     {
         var index = _segments.Count - 1;
         while (index > 0 && _segments[index].BaseOffset > recovery.RecoveryPoint) index--;
@@ -527,7 +527,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     /// <summary>Whether the active segment is durable, and it and its indexes are as an earlier clean shutdown has summarized them.</summary>
     private bool IsUnchangedSinceClose(Segment active)
     {
-        if (active.Size <= 0 || _epochsDamaged || SummaryOf(active) is not { } summary)
+        if (active.Size <= 0 || _epochsDamaged || FindSummary(active) is not { } summary)
         {
             return false;
         }
@@ -542,17 +542,17 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         var hasSameIndexes = MatchesSummary(active)
             && summary.LargestTimestamp == active.Times.Last.Timestamp
             && summary.TransactionsChecksum == active.Transactions.Checksum;
-        return hasSameIndexes && ListsLastEpoch(active);
+        return hasSameIndexes && IsEpochOfLastBatchListed(active);
     }
 
     // A truncation may have reached the disk only in the list of epochs.
-    private bool ListsLastEpoch(Segment active) =>
+    private bool IsEpochOfLastBatchListed(Segment active) =>
         active.TryLocate(recovery.RecoveryPoint - 1, active.Size, out _, out var lastBatch) && _epochs.EpochOf(lastBatch.LastOffset) == lastBatch.LeaderEpoch;
 
     /// <summary>Opens the segment's indexes, and checks that they and its records all lie below the offset.</summary>
     private static bool EndsBefore(Segment segment, long offset)
     {
-        if (!TryOpen(segment, readTail: true, out var endOffset) || endOffset > offset)
+        if (!TryOpenIndexes(segment, readTail: true, out var endOffset) || endOffset > offset)
         {
             return false;
         }
@@ -563,15 +563,15 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
 
     // Adds the closing entry of the time index if the crash lost it. A segment that ends at the recovery point may have been
     // synced before it was sealed.
-    private void CloseTimes(Segment segment)
+    private void CompleteTimeIndex(Segment segment)
     {
         if (segment.LargestTimestamp <= segment.Times.Last.Timestamp) return;
         segment.MakeWritable();
         segment.Seal(trim: false);
-        _rebuilt.Add(segment);
+        _rebuiltSegments.Add(segment);
     }
 
-    private static bool TryOpen(Segment segment, bool readTail, out long endOffset)
+    private static bool TryOpenIndexes(Segment segment, bool readTail, out long endOffset)
     {
         endOffset = segment.BaseOffset;
         if (!segment.Offsets.TryOpen(segment.Size) || !segment.Times.TryOpen()) return false;
@@ -588,7 +588,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     /// <summary>Builds both indexes from the batches; with <paramref name="replay"/> the transaction index and the producers too.</summary>
     /// <param name="limit">The next segment's base offset; <c>long.MaxValue</c> for the last segment.</param>
     /// <returns>False when the log ends in this segment, which was cut.</returns>
-    private bool Rebuild(Segment segment, bool replay, long limit, out long endOffset)
+    private bool RebuildSegment(Segment segment, bool replay, long limit, out long endOffset)
     {
         if (replay)
         {
@@ -599,7 +599,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             _report = _report with { IndexesRebuilt = _report.IndexesRebuilt + 1 };
         }
 
-        _rebuilt.Add(segment);
+        _rebuiltSegments.Add(segment);
         segment.ResetIndexes(rebuild: true);
         if (replay) segment.Transactions.File.MakeEmptyAndWritable(rebuild: true);
 
@@ -609,7 +609,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         var mayEndEarly = isLast || MayBeCompactedByKafka(limit) || !checksForGaps;
         using var reader = new BatchReader(new SegmentBounds(segment, segment.Size, limit, mayEndEarly), epochs: null)
         {
-            FollowingEpoch = isLast ? null : FollowingEpochOf(segment),
+            FollowingEpoch = isLast ? null : FindEpochOfNextSegment(segment),
         };
         if (replay) reader.Epoch = _replayedEpoch;
         while (true)
@@ -619,35 +619,35 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             if (reader.MoveNext())
             {
                 var isLastBatchOfLog = isLast && reader.IsLast;
-                if (isLastBatchOfLog && CheckLastBatch(reader.Header, endOffset) is { } lastBatchFault)
+                if (isLastBatchOfLog && FindFaultOfLastBatch(reader.Header, endOffset) is { } lastBatchFault)
                 {
-                    if (endOffset < DurableOffset) SetAside(segment, position, endOffset);
-                    Cut(segment, position, endOffset, lastBatchFault);
+                    if (endOffset < DurableOffset) CopyTailToDamagedFile(segment, position, endOffset);
+                    TruncateSegment(segment, position, endOffset, lastBatchFault);
                     return false;
                 }
 
-                segment.Index(reader.Header, reader.Position, settings.IndexIntervalBytes);
-                if (replay) Replay(segment, reader);
+                segment.IndexBatch(reader.Header, reader.Position, settings.IndexIntervalBytes);
+                if (replay) ReplayBatch(segment, reader);
                 continue;
             }
             if (reader.Fault is not { } fault)
             {
                 // A truncation did not reach the disk, but the segment that was started after it did.
-                if (position < segment.Size) Cut(segment, position, endOffset, "records that the next segment replaces");
+                if (position < segment.Size) TruncateSegment(segment, position, endOffset, "records that the next segment replaces");
                 return true;
             }
 
             var isTornWrite = !MayBeCommitted(endOffset) && endOffset >= DurableOffset;
             if (isTornWrite)
             {
-                Cut(segment, position, endOffset, fault);
+                TruncateSegment(segment, position, endOffset, fault);
                 return false;
             }
 
             var damage = reader.SkipDamage();
             if (damage.To <= DurableOffset)
             {
-                KeepAsDamage(segment, damage, replay);
+                RecordDamagedRange(segment, damage, replay);
                 continue;
             }
 
@@ -655,16 +655,16 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
             var cutsDurableBytes = endOffset < DurableOffset && position < segment.Size;
             if (cutsIntactBatches || cutsDurableBytes)
             {
-                SetAside(segment, position, endOffset);
+                CopyTailToDamagedFile(segment, position, endOffset);
             }
 
-            Cut(segment, position, endOffset, fault);
+            TruncateSegment(segment, position, endOffset, fault);
             return false;
         }
     }
 
     /// <returns>Null if the stored list confirms that the segment has a later epoch: the next one is then left over from a truncation.</returns>
-    private int? FollowingEpochOf(Segment segment)
+    private int? FindEpochOfNextSegment(Segment segment)
     {
         var next = _segments[_segments.IndexOf(segment) + 1];
         if (next.Size == 0)
@@ -684,7 +684,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     }
 
     /// <summary>No later batch can show that the offset or the epoch of the log's last batch is wrong.</summary>
-    private string? CheckLastBatch(in RecordBatchHeader header, long expectedOffset)
+    private string? FindFaultOfLastBatch(in RecordBatchHeader header, long expectedOffset)
     {
         if (!recovery.IsReplica || header.NextOffset == recovery.KnownEndOffset) return null;
         var isAtRecoveryPoint = header.NextOffset - recovery.RecoveryPoint is 0 or 1;
@@ -703,12 +703,12 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         return null;
     }
 
-    private void KeepAsDamage(Segment segment, DamagedRange damage, bool replay)
+    private void RecordDamagedRange(Segment segment, DamagedRange damage, bool replay)
     {
         segment.Damage = segment.Damage.Add(damage);
         segment.WasReplayedAcrossDamage |= replay;
         // The damaged range may hold the marker that aborted an open transaction.
-        if (replay && _producers.Producers.Values.Any(producer => producer.InTransaction)) DistrustTransactions(segment);
+        if (replay && _producers.Producers.Values.Any(producer => producer.InTransaction)) MarkTransactionIndexDamaged(segment);
         foreach (var start in _storedEpochs.Where(start => start.StartOffset >= damage.From && start.StartOffset < damage.To))
         {
             _epochsChanged |= _epochs.Assign(start.Epoch, start.StartOffset, write: false);
@@ -716,7 +716,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
     }
 
     /// <summary>Saves durable or intact committed batches before they are cut off: they may be the last copy.</summary>
-    private void SetAside(Segment segment, int position, long offset)
+    private void CopyTailToDamagedFile(Segment segment, int position, long offset)
     {
         DamagedFiles.Keep(_disk, segment, position, offset);
         _expectedEndOffset = recovery.HighWatermark;
@@ -738,7 +738,7 @@ internal sealed class LogLoader(string folder, LogSettings settings, LogEnvironm
         return recovery.CheckpointIsLost || segmentEnd <= Math.Max(recovery.RecoveryPoint, recovery.CleanedOffset);
     }
 
-    private void Cut(Segment segment, int validBytes, long endOffset, string reason)
+    private void TruncateSegment(Segment segment, int validBytes, long endOffset, string reason)
     {
         _report = _report with
         {

@@ -10,10 +10,10 @@ internal sealed class LogReader(
     private const int MaxBufferBytes = 1 << 18;
 
     /// <summary>A slice keeps a buffer up to this size, so that the checked bytes are not read again.</summary>
-    private const int MaxKeptBytes = 1 << 16;
+    private const int MaxRetainedBufferBytes = 1 << 16;
 
     /// <summary>The read-ahead of a read that ends after a number of records, mostly far below its limit of bytes.</summary>
-    private const int CountedBufferBytes = 1 << 15;
+    private const int RecordLimitedBufferBytes = 1 << 15;
 
     /// <inheritdoc cref="Log.Read"/>
     public LogSlice? Read(long offset, long maxOffsetExclusive, int maxBytes, bool atLeastOneBatch, out LogReadInfo info) =>
@@ -29,7 +29,7 @@ internal sealed class LogReader(
     {
         if (folder.IsClosed || folder.Failure is not null || offset < offsets.Start) return null;
         var allSegments = segments.All;
-        var bounds = segments.BoundsOf(allSegments, LogSegments.Floor(allSegments, offset));
+        var bounds = segments.BoundsOf(allSegments, LogSegments.FindFloorIndex(allSegments, offset));
         if (maxOffsetExclusive > bounds.EndOffset || bounds.Segment.IsDamagedAt(offset) || !bounds.Segment.TryAcquire()) return null;
         try
         {
@@ -56,7 +56,7 @@ internal sealed class LogReader(
             evictor.OnRead();
             try
             {
-                slice = ReadUnguarded(range, out info);
+                slice = ReadFromSegments(range, out info);
             }
             catch (Exception error) when (error.IsDiskError())
             {
@@ -83,17 +83,17 @@ internal sealed class LogReader(
         if (offset < offsets.Start || offset >= maxOffsetExclusive) return 0;
         var allSegments = segments.All;
         long bytes = 0;
-        for (var i = LogSegments.Floor(allSegments, offset); i < allSegments.Length && bytes < limit; i++)
+        for (var i = LogSegments.FindFloorIndex(allSegments, offset); i < allSegments.Length && bytes < limit; i++)
         {
             if (allSegments[i].BaseOffset >= maxOffsetExclusive) break;
 
             var bounds = segments.BoundsOf(allSegments, i);
-            bytes += Math.Max(0, PositionOf(bounds, maxOffsetExclusive) - PositionOf(bounds, offset));
+            bytes += Math.Max(0, FindPosition(bounds, maxOffsetExclusive) - FindPosition(bounds, offset));
         }
         return bytes;
     }
 
-    private int PositionOf(in SegmentBounds bounds, long offset)
+    private int FindPosition(in SegmentBounds bounds, long offset)
     {
         if (offset >= bounds.EndOffset) return bounds.Size;
         if (offset <= bounds.Segment.BaseOffset || !bounds.Segment.TryAcquire()) return 0;
@@ -116,15 +116,15 @@ internal sealed class LogReader(
     {
         var found = ImmutableArray.CreateBuilder<AbortedTransaction>();
         var allSegments = segments.All;
-        for (var i = LogSegments.Floor(allSegments, fromOffset); i < allSegments.Length; i++)
+        for (var i = LogSegments.FindFloorIndex(allSegments, fromOffset); i < allSegments.Length; i++)
         {
-            var mayHaveMore = FindAborted(allSegments[i], fromOffset, toExclusive, found);
+            var mayHaveMore = CollectAbortedTransactions(allSegments[i], fromOffset, toExclusive, found);
             if (!mayHaveMore) break;
         }
         return found.ToImmutable();
     }
 
-    private bool FindAborted(Segment segment, long fromOffset, long toExclusive, ImmutableArray<AbortedTransaction>.Builder found)
+    private bool CollectAbortedTransactions(Segment segment, long fromOffset, long toExclusive, ImmutableArray<AbortedTransaction>.Builder found)
     {
         // Fail instead of skipping the segment: omitting an aborted transaction would show its records to the consumer.
         if (!segment.TryAcquire())
@@ -138,7 +138,7 @@ internal sealed class LogReader(
         }
         catch (InvalidDataException error)
         {
-            if (!segment.IsDamaged) damage.Suspect(segment);
+            if (!segment.IsDamaged) damage.MarkSuspect(segment);
             throw new LogIOException(error.Message, error);
         }
         catch (Exception error) when (error.IsDiskError())
@@ -151,7 +151,7 @@ internal sealed class LogReader(
         }
     }
 
-    private LogSlice? ReadUnguarded(ReadRange range, out LogReadInfo info)
+    private LogSlice? ReadFromSegments(ReadRange range, out LogReadInfo info)
     {
         var offset = range.Offset;
 
@@ -167,7 +167,7 @@ internal sealed class LogReader(
             info = CreateEmptyReadInfo(error, offset, startOffset, active.EndOffset);
             var maxOffset = Math.Min(range.MaxOffset, active.EndOffset);
             if (!inRange || offset >= maxOffset) return null;
-            for (var i = LogSegments.Floor(allSegments, offset); ; i++)
+            for (var i = LogSegments.FindFloorIndex(allSegments, offset); ; i++)
             {
                 if (i == allSegments.Length || allSegments[i].BaseOffset >= maxOffset) return null;
                 var bounds = i < allSegments.Length - 1 ? segments.BoundsOf(allSegments, i) : active;
@@ -180,7 +180,7 @@ internal sealed class LogReader(
                 LogSlice? slice = null;
                 try
                 {
-                    slice = SliceOf(bounds, range with { MaxOffset = maxOffset }, ref info);
+                    slice = ReadSliceFromSegment(bounds, range with { MaxOffset = maxOffset }, ref info);
                 }
                 finally
                 {
@@ -194,7 +194,7 @@ internal sealed class LogReader(
     }
 
     // The caller holds the segment. A returned slice takes over that hold.
-    private LogSlice? SliceOf(in SegmentBounds bounds, in ReadRange range, ref LogReadInfo info)
+    private LogSlice? ReadSliceFromSegment(in SegmentBounds bounds, in ReadRange range, ref LogReadInfo info)
     {
         var segment = bounds.Segment;
         var offset = range.Offset;
@@ -203,7 +203,7 @@ internal sealed class LogReader(
             info = info with { Error = ErrorCode.CorruptMessage };
             return null;
         }
-        var maxBufferBytes = range.MaxRecords is null ? MaxBufferBytes : CountedBufferBytes;
+        var maxBufferBytes = range.MaxRecords is null ? MaxBufferBytes : RecordLimitedBufferBytes;
         using var reader = new BatchReader(bounds, epochs, Math.Clamp(range.MaxBytes, BatchScanner.BufferBytes, maxBufferBytes));
         var positions = segment.ReadPositions;
         var isResumed = positions.Find(offset) is { } position
@@ -211,7 +211,7 @@ internal sealed class LogReader(
         if (!isResumed)
         {
             var isIndexValid = reader.Seek(offset);
-            if (!isIndexValid && !segment.IsDamaged) damage.Suspect(segment);
+            if (!isIndexValid && !segment.IsDamaged) damage.MarkSuspect(segment);
         }
 
         // Do not read a batch that will not be returned.
@@ -228,7 +228,7 @@ internal sealed class LogReader(
         {
             if (reader.Fault is not null)
             {
-                damage.SuspectIfNew(segment, reader);
+                damage.MarkSuspectIfDamageIsNew(segment, reader);
                 info = info with { Error = ErrorCode.CorruptMessage };
             }
 
@@ -240,12 +240,12 @@ internal sealed class LogReader(
         info = info with { Start = new(reader.Header.BaseOffset, segment.BaseOffset, start), FirstBatchBytes = reader.Header.SizeInBytes };
         // A consumer that gets only a piece of a partition's first batch takes the batch for unreadable, and fails.
         if (!range.AtLeastOneBatch && info.FirstBatchBytes > range.MaxBytes) return null;
-        var length = LengthOfSlice(reader, bounds, range, ref info);
+        var length = VerifyAndMeasureSlice(reader, bounds, range, ref info);
         positions.Add(reader.NextOffset, reader.Next);
 
         // Only the first slice of a response keeps its buffer. That bounds the memory that a slow consumer of many
         // partitions holds.
-        var buffered = range.AtLeastOneBatch ? reader.TryTakeBuffer(start, length, MaxKeptBytes) : null;
+        var buffered = range.AtLeastOneBatch ? reader.TryTakeBuffer(start, length, MaxRetainedBufferBytes) : null;
         return new LogSlice(segments, segment, start, length, buffered);
     }
 
@@ -266,7 +266,7 @@ internal sealed class LogReader(
 
     /// <summary>Checks the batches after the reader's current one, up to the first limit or damaged batch.</summary>
     /// <returns>Bytes from the start of the current batch.</returns>
-    private int LengthOfSlice(BatchReader reader, in SegmentBounds bounds, in ReadRange range, ref LogReadInfo info)
+    private int VerifyAndMeasureSlice(BatchReader reader, in SegmentBounds bounds, in ReadRange range, ref LogReadInfo info)
     {
         var start = reader.Position;
         var recordsLeft = range.MaxRecords ?? long.MaxValue;
@@ -285,7 +285,7 @@ internal sealed class LogReader(
         }
         if (reader.Fault is not null)
         {
-            damage.SuspectIfNew(bounds.Segment, reader);
+            damage.MarkSuspectIfDamageIsNew(bounds.Segment, reader);
             info = info with { EndsAtDamage = true };
         }
         return reader.Next - start;

@@ -42,7 +42,7 @@ public static class LogReplay
                     + $"and reaches from {info.LogStartOffset} to {info.LogEndOffset}.");
             }
             var chunkStartOffset = nextOffset;
-            nextOffset = Chunk(slice.ToArray(), nextOffset, toExclusive, onRecord, onMarker);
+            nextOffset = ReplayChunk(slice.ToArray(), nextOffset, toExclusive, onRecord, onMarker);
             if (nextOffset == chunkStartOffset) throw new InvalidDataException($"The log of {log.TopicPartition} holds no whole batch at offset {nextOffset}.");
         }
     }
@@ -51,9 +51,9 @@ public static class LogReplay
     /// <returns>The offset after the last whole batch; <paramref name="from"/> if there is none.</returns>
     /// <exception cref="InvalidDataException">A batch cannot be decompressed or holds invalid records.</exception>
     public static long Run(ReadOnlySpan<byte> batches, long from, ReplayedRecord onRecord, ReplayedMarker? onMarker = null) =>
-        Chunk(batches, from, long.MaxValue, onRecord, onMarker);
+        ReplayChunk(batches, from, long.MaxValue, onRecord, onMarker);
 
-    private static long Chunk(ReadOnlySpan<byte> chunk, long from, long toExclusive, ReplayedRecord onRecord, ReplayedMarker? onMarker)
+    private static long ReplayChunk(ReadOnlySpan<byte> chunk, long from, long toExclusive, ReplayedRecord onRecord, ReplayedMarker? onMarker)
     {
         var nextOffset = from;
         while (RecordBatchHeader.TryRead(chunk, out var header) == ErrorCode.None && header.SizeInBytes <= chunk.Length)
@@ -62,7 +62,7 @@ public static class LogReplay
             if (header.LastOffset >= from)
             {
                 var batch = chunk[..header.SizeInBytes];
-                if (!header.IsControl) Batch(batch, header, from, onRecord);
+                if (!header.IsControl) ReplayBatch(batch, header, from, onRecord);
                 else if (onMarker is not null && EndTransactionMarker.TryRead(batch, out var marker)) onMarker(header, marker);
                 nextOffset = header.NextOffset;
             }
@@ -71,22 +71,22 @@ public static class LogReplay
         return nextOffset;
     }
 
-    private static void Batch(ReadOnlySpan<byte> batch, in RecordBatchHeader header, long from, ReplayedRecord onRecord)
+    private static void ReplayBatch(ReadOnlySpan<byte> batch, in RecordBatchHeader header, long from, ReplayedRecord onRecord)
     {
         var section = batch[RecordBatchHeader.Size..];
         if (header.Codec == CompressionCodec.None)
         {
-            Records(section, header, from, onRecord);
+            ReplayRecords(section, header, from, onRecord);
             return;
         }
         if (!Compression.TryDecompress(header.Codec, section, Compression.MaxDecompressedBound, out var unpacked, out var reason))
         {
             throw new InvalidDataException($"The batch at offset {header.BaseOffset} cannot be unpacked: {reason}");
         }
-        using (unpacked) Records(unpacked!.Span, header, from, onRecord);
+        using (unpacked) ReplayRecords(unpacked!.Span, header, from, onRecord);
     }
 
-    private static void Records(ReadOnlySpan<byte> section, in RecordBatchHeader header, long from, ReplayedRecord onRecord)
+    private static void ReplayRecords(ReadOnlySpan<byte> section, in RecordBatchHeader header, long from, ReplayedRecord onRecord)
     {
         var reader = new RecordReader(section);
         while (reader.TryRead(out var record))

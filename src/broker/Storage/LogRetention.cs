@@ -12,7 +12,7 @@ internal sealed class LogRetention(
     {
         folder.ThrowIfUnusable();
         if (offset > offsets.End) return ErrorCode.OffsetOutOfRange;
-        if (offset > offsets.Start) segments.Change(() => MoveStartTo(offset));
+        if (offset > offsets.Start) segments.Change(() => MoveLogStartTo(offset));
         return ErrorCode.None;
     }
 
@@ -26,16 +26,16 @@ internal sealed class LogRetention(
             segments.DeleteFilesDue();
             // Roll an expired active segment: only sealed segments are copied to tiered storage, and an idle topic would never seal it.
             if (folder.Settings.RemoteStorageEnable && segments.Active.Size > 0 && IsTooOld(segments.Active, now)) appender.RollAt(offsets.End);
-            count = CountExpired(now, highWatermark);
+            count = CountExpiredSegments(now, highWatermark);
             if (count == 0) return;
             // If the active segment has expired too, roll first, so that appends continue in an empty segment.
             if (count == segments.All.Length) appender.RollAt(offsets.End);
-            MoveStartTo(Math.Max(offsets.Start, segments.All[count].BaseOffset));
+            MoveLogStartTo(Math.Max(offsets.Start, segments.All[count].BaseOffset));
         });
         return count;
     }
 
-    private int CountExpired(long now, long highWatermark)
+    private int CountExpiredSegments(long now, long highWatermark)
     {
         var allSegments = segments.All;
         var retentionBytes = folder.Settings.RetentionHere.Bytes;
@@ -71,11 +71,11 @@ internal sealed class LogRetention(
         return retentionMs >= 0 && now - segment.RetentionTimestamp(segment.CreatedMs) > retentionMs;
     }
 
-    private void MoveStartTo(long offset)
+    private void MoveLogStartTo(long offset)
     {
         folder.CheckResources();
         offsets.Start = offset;
-        var removedSegments = segments.All[..LogSegments.Floor(segments.All, offset)];
+        var removedSegments = segments.All[..LogSegments.FindFloorIndex(segments.All, offset)];
         if (removedSegments.Length > 0) segments.All = segments.All[removedSegments.Length..];
 
         // Truncate the epochs before the files go: to recovery, an epoch before the first segment means a lost file.

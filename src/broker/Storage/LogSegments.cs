@@ -11,8 +11,8 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
     private readonly List<(Segment Segment, long DueMs)> _markedForDeletion = [];
 
     /// <summary>Segments without holders whose files a shortage has kept from being deleted.</summary>
-    private ImmutableStack<Segment> _undeleted = [];
-    private volatile Segment[] _all = loaded;
+    private ImmutableStack<Segment> _postponedDeletions = [];
+    private volatile Segment[] _segments = loaded;
     private int _truncations;
 
     public LogFolder Folder => folder;
@@ -20,11 +20,11 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
     /// <summary>Held while segments are replaced, truncated or deleted. Never held during a sync, because a roll waits for this lock.</summary>
     public Lock Lock { get; } = new();
 
-    public Segment[] All { get => _all; set => _all = value; }
-    public Segment Active => _all[^1];
+    public Segment[] All { get => _segments; set => _segments = value; }
+    public Segment Active => _segments[^1];
     public long GapsBelow => gapsBelow;
-    public bool NeedsRepair => Array.Exists(_all, segment => segment.IsSuspect || segment.IsDamaged);
-    public IEnumerable<DamagedRange> Damage => _all.SelectMany(segment => segment.Damage).Where(range => range.To > offsets.Start);
+    public bool NeedsRepair => Array.Exists(_segments, segment => segment.IsSuspect || segment.IsDamaged);
+    public IEnumerable<DamagedRange> Damage => _segments.SelectMany(segment => segment.Damage).Where(range => range.To > offsets.Start);
 
     /// <summary>The number of truncations since the log was opened. What was read under an earlier number may have been replaced.</summary>
     public int Truncations => Volatile.Read(ref _truncations);
@@ -34,13 +34,13 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
         get
         {
             long size = 0;
-            foreach (var segment in _all) size += segment.Size;
+            foreach (var segment in _segments) size += segment.Size;
             return size;
         }
     }
 
     /// <summary>The index of the last segment that begins at or below the offset; 0 if there is none.</summary>
-    public static int Floor(Segment[] segments, long offset)
+    public static int FindFloorIndex(Segment[] segments, long offset)
     {
         int low = 0, high = segments.Length - 1;
         while (low <= high)
@@ -54,7 +54,7 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
 
     public long? NextBaseOffset(long offset)
     {
-        foreach (var segment in _all)
+        foreach (var segment in _segments)
         {
             if (segment.BaseOffset > offset) return segment.BaseOffset;
         }
@@ -62,12 +62,12 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
     }
 
     /// <summary>The sealed segments that begin below an offset.</summary>
-    public Segment[] SealedBelow(long offset) => [.. _all.SkipLast(1).TakeWhile(segment => segment.BaseOffset < offset)];
+    public Segment[] SealedBelow(long offset) => [.. _segments.SkipLast(1).TakeWhile(segment => segment.BaseOffset < offset)];
 
     /// <summary>Null if the segment is no longer a part of the log.</summary>
-    public SegmentBounds? BoundsOf(Segment segment)
+    public SegmentBounds? GetBounds(Segment segment)
     {
-        var segments = _all;
+        var segments = _segments;
         var index = Array.IndexOf(segments, segment);
         return index >= 0 ? BoundsOf(segments, index) : null;
     }
@@ -128,8 +128,8 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
     /// <summary>Whether these are consecutive sealed segments of the log.</summary>
     public bool HasSealed(ReadOnlySpan<Segment> run)
     {
-        var index = Array.IndexOf(_all, run[0]);
-        return index >= 0 && index + run.Length < _all.Length && run.SequenceEqual(_all.AsSpan(index, run.Length));
+        var index = Array.IndexOf(_segments, run[0]);
+        return index >= 0 && index + run.Length < _segments.Length && run.SequenceEqual(_segments.AsSpan(index, run.Length));
     }
 
     /// <summary>Replaces consecutive sealed segments with synced ones that were made from them.</summary>
@@ -140,18 +140,18 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
     /// </remarks>
     public void Swap(ReadOnlySpan<Segment> old, Segment[] replacements)
     {
-        var index = Array.IndexOf(_all, old[0]);
+        var index = Array.IndexOf(_segments, old[0]);
         try
         {
             // Rename the last replacement first. A .swap file at an old base offset makes recovery delete the old
             // segment, so the later replacements with the rest of its records must exist by then.
-            foreach (var segment in Enumerable.Reverse(replacements)) segment.File.Rename(segment.PathOf(LogFiles.LogSuffix) + LogFiles.SwapSuffix);
-            _all = [.. _all[..index], .. replacements, .. _all[(index + old.Length)..]];
+            foreach (var segment in Enumerable.Reverse(replacements)) segment.File.Rename(segment.GetFilePath(LogFiles.LogSuffix) + LogFiles.SwapSuffix);
+            _segments = [.. _segments[..index], .. replacements, .. _segments[(index + old.Length)..]];
             foreach (var segment in old) MarkForDeletion(segment);
             foreach (var segment in replacements)
             {
                 segment.RenameIndexes(mark: "");
-                segment.File.Rename(segment.PathOf(LogFiles.LogSuffix));
+                segment.File.Rename(segment.GetFilePath(LogFiles.LogSuffix));
             }
             // Delete the producer snapshots at the base offsets of the segments that no longer exist.
             var oldBaseOffsets = old.ToArray().Select(segment => segment.BaseOffset);
@@ -182,10 +182,10 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
     public void DeleteFilesDue()
     {
         var nowMs = folder.Environment.MonotonicMs;
-        var postponedSegments = Interlocked.Exchange(ref _undeleted, []);
+        var postponedSegments = Interlocked.Exchange(ref _postponedDeletions, []);
         foreach (var postponedSegment in postponedSegments)
         {
-            folder.Environment.RunInBackground(() => End(postponedSegment));
+            folder.Environment.RunInBackground(() => CloseOrDeleteFiles(postponedSegment));
         }
 
         for (var i = _markedForDeletion.Count - 1; i >= 0; i--)
@@ -221,8 +221,8 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
         if (!wasLastHold) return;
 
         // Delete in the background, so that neither a reader nor the writer waits for the deletion of a large file.
-        if (segment.IsMarkedForDeletion) folder.Environment.RunInBackground(() => End(segment));
-        else End(segment);
+        if (segment.IsMarkedForDeletion) folder.Environment.RunInBackground(() => CloseOrDeleteFiles(segment));
+        else CloseOrDeleteFiles(segment);
     }
 
     /// <summary>Releases the log's own holds. A running flush or read can open no file afterwards. Throws no disk error.</summary>
@@ -231,24 +231,24 @@ internal sealed class LogSegments(LogFolder folder, LogOffsets offsets, Segment[
         // Skip the deletion delay, which exists only for readers in this process. The last reader deletes a segment that is still held.
         // Delete on this thread, because at shutdown the background threads have already ended.
         // Union removes duplicates: a failed truncation leaves segments in both lists.
-        foreach (var segment in _all.Union(_markedForDeletion.Select(marked => marked.Segment)))
+        foreach (var segment in _segments.Union(_markedForDeletion.Select(marked => marked.Segment)))
         {
             segment.PreventReopen();
             var wasLastHold = segment.DropHold();
-            if (wasLastHold) End(segment);
+            if (wasLastHold) CloseOrDeleteFiles(segment);
         }
         _markedForDeletion.Clear();
     }
 
-    private void End(Segment segment)
+    private void CloseOrDeleteFiles(Segment segment)
     {
         try
         {
-            segment.End();
+            segment.CloseAndDeleteIfMarked();
         }
         catch (Exception error) when (error.IsShortage())
         {
-            ImmutableInterlocked.Push(ref _undeleted, segment);
+            ImmutableInterlocked.Push(ref _postponedDeletions, segment);
         }
         catch (Exception error) when (error.IsDiskError())
         {

@@ -100,12 +100,12 @@ public sealed record LogSettings
                 return (RetentionMs, RetentionBytes);
             }
 
-            return (Lower(LocalRetentionMs, RetentionMs), Lower(LocalRetentionBytes, RetentionBytes));
+            return (GetStricterLimit(LocalRetentionMs, RetentionMs), GetStricterLimit(LocalRetentionBytes, RetentionBytes));
         }
     }
 
     /// <summary>The lower of two limits, where a negative value sets no limit of its own.</summary>
-    private static long Lower(long localLimit, long totalLimit)
+    private static long GetStricterLimit(long localLimit, long totalLimit)
     {
         if (localLimit < 0)
         {

@@ -25,10 +25,10 @@ internal sealed class LogTruncator(
         }
 
         var allSegments = segments.All;
-        var firstAffectedSegment = allSegments[LogSegments.Floor(allSegments, offset)];
+        var firstAffectedSegment = allSegments[LogSegments.FindFloorIndex(allSegments, offset)];
         RunTruncation(untouchedBelow: firstAffectedSegment.BaseOffset, () =>
         {
-            var keptCount = LogSegments.Floor(segments.All, offset) + 1;
+            var keptCount = LogSegments.FindFloorIndex(segments.All, offset) + 1;
             MarkForDeletionFrom(keptCount);
             segments.All = segments.All[..keptCount];
             var active = segments.Active;
@@ -36,7 +36,7 @@ internal sealed class LogTruncator(
             active.TruncateTo(offset);
             // If the offset was inside a batch, the whole batch was removed.
             var end = active.ReadTail() ?? offset;
-            EndAt(Math.Min(offset, Math.Max(end, active.BaseOffset)));
+            ResetStateToEndOffset(Math.Min(offset, Math.Max(end, active.BaseOffset)));
         });
         StorageEvents.Truncated(folder.Environment.Logger, folder.TopicPartition, offsets.End);
         return true;
@@ -52,7 +52,7 @@ internal sealed class LogTruncator(
             segments.All = [segments.Create(offset)];
             producers.DeleteSnapshotsAbove(long.MinValue);
             KeyFiles.DeleteAbove(folder.Disk, folder.FullPath, folder.Disk.Files(folder.FullPath), long.MinValue);
-            EndAt(offset);
+            ResetStateToEndOffset(offset);
         });
         StorageEvents.Truncated(folder.Environment.Logger, folder.TopicPartition, offset);
     }
@@ -79,7 +79,7 @@ internal sealed class LogTruncator(
         for (var i = segments.All.Length - 1; i >= index; i--) segments.MarkForDeletion(segments.All[i]);
     }
 
-    private void EndAt(long offset)
+    private void ResetStateToEndOffset(long offset)
     {
         offsets.End = offset;
         compaction.LowerCleanedOffset(offset);

@@ -54,8 +54,8 @@ public sealed class OffsetCheckpoint(IDisk disk, string directory, string name, 
             count++;
         }
         var lines = Encoding.UTF8.GetBytes(text.ToString());
-        var checksum = Encoding.UTF8.GetBytes(ChecksumLine(lines.AsSpan().TrimEnd((byte)'\n')) + '\n');
-        var header = Encoding.UTF8.GetBytes(TextCheckpoint.HeaderOf(count + 1));
+        var checksum = Encoding.UTF8.GetBytes(CreateChecksumLine(lines.AsSpan().TrimEnd((byte)'\n')) + '\n');
+        var header = Encoding.UTF8.GetBytes(TextCheckpoint.FormatHeader(count + 1));
         disk.Replace(_path, [.. header, .. lines, .. checksum], sync: true);
     }
 
@@ -70,21 +70,21 @@ public sealed class OffsetCheckpoint(IDisk disk, string directory, string name, 
         {
             var lines = entries.ConvertAll(entry => string.Join(' ', entry));
             var body = Encoding.UTF8.GetBytes(string.Join('\n', lines[..^1]));
-            if (lines[^1] != ChecksumLine(body)) return null;
+            if (lines[^1] != CreateChecksumLine(body)) return null;
             entries = entries[..^1];
         }
 
         var offsets = new Dictionary<TopicPartition, long>();
         foreach (var entry in entries)
         {
-            if (!TextCheckpoint.TryInt(entry[1], out var partition)) return null;
-            if (!TextCheckpoint.TryLong(entry[2], out var offset) || offset < 0) return null;
+            if (!TextCheckpoint.TryParseInt(entry[1], out var partition)) return null;
+            if (!TextCheckpoint.TryParseLong(entry[2], out var offset) || offset < 0) return null;
             offsets[new TopicPartition(entry[0], partition)] = offset;
         }
 
         return offsets;
     }
 
-    private static string ChecksumLine(ReadOnlySpan<byte> lines) =>
+    private static string CreateChecksumLine(ReadOnlySpan<byte> lines) =>
         string.Create(CultureInfo.InvariantCulture, $"{ChecksumTopic} 0 {Crc32C.Compute(lines)}");
 }

@@ -23,11 +23,11 @@ internal sealed class OffsetIndex(IDisk disk, string path, long baseOffset) : ID
     {
         if (!_entries.TryOpenSealed()) return false;
         if (Count == 0) return true;
-        var (offset, position) = At(Count - 1);
+        var (offset, position) = ReadEntry(Count - 1);
         var fitsSegment = offset >= baseOffset && position >= 0 && position < segmentBytes;
         if (!fitsSegment) return false;
 
-        return Count == 1 || At(0).Offset < offset;
+        return Count == 1 || ReadEntry(0).Offset < offset;
     }
 
     /// <param name="lastOffset">Last offset of the batch at <paramref name="position"/>.</param>
@@ -39,11 +39,11 @@ internal sealed class OffsetIndex(IDisk disk, string path, long baseOffset) : ID
         _entries.Append(entry);
     }
 
-    public (long Offset, int Position) At(int index)
+    public (long Offset, int Position) ReadEntry(int index)
     {
         Span<byte> entry = stackalloc byte[EntryBytes];
         _ = _entries.Read(index, entry);
-        return Parse(entry);
+        return ParseEntry(entry);
     }
 
     /// <summary>The entry of the largest offset that is not above <paramref name="offset"/>; the segment's start when there is none.</summary>
@@ -58,11 +58,11 @@ internal sealed class OffsetIndex(IDisk disk, string path, long baseOffset) : ID
     {
         Span<byte> entry = stackalloc byte[EntryBytes];
         var index = _entries.Floor(offset - baseOffset, entry);
-        found = index < 0 ? (baseOffset, 0) : Parse(entry);
+        found = index < 0 ? (baseOffset, 0) : ParseEntry(entry);
         return index;
     }
 
-    public IEnumerable<(long Offset, int Position)> Entries() => _entries.Entries(Parse);
+    public IEnumerable<(long Offset, int Position)> Entries() => _entries.Entries(ParseEntry);
 
     /// <summary>The largest indexed batch position that is not above <paramref name="position"/>; 0 if there is none.</summary>
     public int FloorPosition(int position)
@@ -72,10 +72,10 @@ internal sealed class OffsetIndex(IDisk disk, string path, long baseOffset) : ID
         while (low < high)
         {
             var middle = (low + high) / 2;
-            if (At(middle).Position <= position) low = middle + 1;
+            if (ReadEntry(middle).Position <= position) low = middle + 1;
             else high = middle;
         }
-        return low == 0 ? 0 : At(low - 1).Position;
+        return low == 0 ? 0 : ReadEntry(low - 1).Position;
     }
 
     /// <summary>Drops the entries of <paramref name="offset"/> and above.</summary>
@@ -88,6 +88,6 @@ internal sealed class OffsetIndex(IDisk disk, string path, long baseOffset) : ID
 
     public void Dispose() => _entries.Dispose();
 
-    private (long Offset, int Position) Parse(ReadOnlySpan<byte> entry) =>
+    private (long Offset, int Position) ParseEntry(ReadOnlySpan<byte> entry) =>
         (baseOffset + BinaryPrimitives.ReadInt32BigEndian(entry), BinaryPrimitives.ReadInt32BigEndian(entry[4..]));
 }

@@ -6,7 +6,7 @@ internal sealed class PageCacheEvictor(LogFolder folder, LogSegments segments)
     // Each eviction covers this many steps. The system needs time to write the newest bytes to disk and cannot evict them before, so the following
     // evictions try the same range again.
     private const int EvictionSteps = 4;
-    private const long EvictionStep = 8 << 20;
+    private const long EvictionStepBytes = 8 << 20;
 
     private long _appendedSinceEviction;
     private volatile bool _readSinceEviction;
@@ -23,7 +23,7 @@ internal sealed class PageCacheEvictor(LogFolder folder, LogSegments segments)
         var cachedBytes = folder.Environment.CachedBytes;
         if (cachedBytes < 0 || folder.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact)) return;
         _appendedSinceEviction += appended;
-        if (_appendedSinceEviction < EvictionStep || _evicting) return;
+        if (_appendedSinceEviction < EvictionStepBytes || _evicting) return;
         _appendedSinceEviction = 0;
         if (_readSinceEviction)
         {
@@ -31,12 +31,12 @@ internal sealed class PageCacheEvictor(LogFolder folder, LogSegments segments)
             return;
         }
         _evicting = true;
-        folder.Environment.RunInBackground(() => Evict(cachedBytes, cachedBytes + (EvictionSteps * EvictionStep)));
+        folder.Environment.RunInBackground(() => EvictRange(cachedBytes, cachedBytes + (EvictionSteps * EvictionStepBytes)));
     }
 
     /// <param name="from">The distance in bytes from the log's end to the newest byte to evict.</param>
     /// <param name="to">The distance in bytes from the log's end to the oldest byte to evict.</param>
-    private void Evict(long from, long to)
+    private void EvictRange(long from, long to)
     {
         try
         {

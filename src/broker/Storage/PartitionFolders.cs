@@ -12,17 +12,17 @@ namespace Milena.Storage;
 internal sealed class PartitionFolders(LogEnvironment environment, string directory)
 {
     private readonly IDisk _disk = environment.Disk;
-    private readonly ConcurrentDictionary<Removal, bool> _postponed = new();
+    private readonly ConcurrentDictionary<Removal, bool> _postponedRemovals = new();
 
     /// <summary>Whether the folder of a removed log still has a partition's name, under which the next start would load it.</summary>
-    public bool HasUnmarkedFolders => _postponed.Keys.Any(removal => !removal.IsMarked);
+    public bool HasUnmarkedFolders => _postponedRemovals.Keys.Any(removal => !removal.IsMarked);
 
-    public bool HasPostponedRemovals => !_postponed.IsEmpty;
+    public bool HasPostponedRemovals => !_postponedRemovals.IsEmpty;
 
     /// <summary>The path for a partition's log. No other partition has it, and no removed log. One caller at a time.</summary>
     public string ChoosePath(TopicPartition partition)
     {
-        foreach (var removal in _postponed.Keys.Where(removal => removal.Partition == partition)) MarkFolder(removal);
+        foreach (var removal in _postponedRemovals.Keys.Where(removal => removal.Partition == partition)) MarkFolder(removal);
         return FindUsablePath(partition.ToString());
     }
 
@@ -32,8 +32,8 @@ internal sealed class PartitionFolders(LogEnvironment environment, string direct
     /// <returns>Its new path.</returns>
     public string MarkStray(TopicPartition partition, string folder)
     {
-        var removal = new Removal(partition, folder, MarkedPath(partition, LogFiles.StrayFolder), deletesFiles: false);
-        TryRun(removal, MarkFolder);
+        var removal = new Removal(partition, folder, CreateMarkedPath(partition, LogFiles.StrayFolder), deletesFiles: false);
+        TryRunOrPostpone(removal, MarkFolder);
         return removal.Target;
     }
 
@@ -41,14 +41,14 @@ internal sealed class PartitionFolders(LogEnvironment environment, string direct
     /// <returns>The path for <see cref="DeleteMarked"/>; null if both steps are postponed.</returns>
     public string? MarkDeleted(TopicPartition partition, string folder)
     {
-        var removal = new Removal(partition, folder, MarkedPath(partition, LogFiles.DeletedFolder), deletesFiles: true);
-        return TryRun(removal, MarkFolder) ? removal.Target : null;
+        var removal = new Removal(partition, folder, CreateMarkedPath(partition, LogFiles.DeletedFolder), deletesFiles: true);
+        return TryRunOrPostpone(removal, MarkFolder) ? removal.Target : null;
     }
 
     public void DeleteMarked(string folder)
     {
         var removal = new Removal(partition: default, folder, target: folder, deletesFiles: true) { IsMarked = true };
-        TryRun(removal, Finish);
+        TryRunOrPostpone(removal, FinishRemoval);
     }
 
     public void Delete(TopicPartition partition, string folder)
@@ -58,9 +58,9 @@ internal sealed class PartitionFolders(LogEnvironment environment, string direct
 
     public void FinishRemovals()
     {
-        foreach (var removal in _postponed.Keys)
+        foreach (var removal in _postponedRemovals.Keys)
         {
-            if (TryRun(removal, Finish)) _postponed.TryRemove(removal, out _);
+            if (TryRunOrPostpone(removal, FinishRemoval)) _postponedRemovals.TryRemove(removal, out _);
         }
     }
 
@@ -94,14 +94,14 @@ internal sealed class PartitionFolders(LogEnvironment environment, string direct
 
     private bool ExistsInOtherCase(string path) => _disk.FolderExists(path) && !_disk.Folders(directory).Contains(path);
 
-    private string MarkedPath(TopicPartition partition, Func<TopicPartition, Guid, string> createName)
+    private string CreateMarkedPath(TopicPartition partition, Func<TopicPartition, Guid, string> createName)
     {
         if (_disk.IsReservedName(partition.ToString())) partition = partition with { Topic = LogFiles.NumberedFolder(partition.Topic, 1) };
         return Path.Combine(directory, createName(partition, environment.NextUuid()));
     }
 
     /// <returns>False if the removal is postponed.</returns>
-    private bool TryRun(Removal removal, Action<Removal> step)
+    private bool TryRunOrPostpone(Removal removal, Action<Removal> step)
     {
         try
         {
@@ -110,7 +110,7 @@ internal sealed class PartitionFolders(LogEnvironment environment, string direct
         }
         catch (Exception error) when (error.IsShortage())
         {
-            if (_postponed.TryAdd(removal, true)) StorageEvents.RemovalPostponed(environment.Logger, removal.Folder, error.Message);
+            if (_postponedRemovals.TryAdd(removal, true)) StorageEvents.RemovalPostponed(environment.Logger, removal.Folder, error.Message);
             return false;
         }
     }
@@ -128,7 +128,7 @@ internal sealed class PartitionFolders(LogEnvironment environment, string direct
         }
     }
 
-    private void Finish(Removal removal)
+    private void FinishRemoval(Removal removal)
     {
         MarkFolder(removal);
         lock (removal.Lock)

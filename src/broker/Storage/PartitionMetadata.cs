@@ -20,11 +20,11 @@ public static class PartitionMetadata
     }
 
     public static void Write(IDisk disk, string folder, Guid topicId) =>
-        disk.Replace(Path.Combine(folder, LogFiles.Metadata), ContentOf(topicId), sync: true);
+        disk.Replace(Path.Combine(folder, LogFiles.Metadata), FormatContent(topicId), sync: true);
 
     /// <summary>Writes the file of a new log, without a sync: see <see cref="TopicIdFile"/>.</summary>
     internal static void Create(IDisk disk, string folder, Guid topicId) =>
-        disk.Overwrite(Path.Combine(folder, LogFiles.Metadata), ContentOf(topicId));
+        disk.Overwrite(Path.Combine(folder, LogFiles.Metadata), FormatContent(topicId));
 
     /// <summary>Makes the file durable, if it exists. The caller syncs the folder.</summary>
     internal static void Sync(IDisk disk, string folder)
@@ -35,5 +35,5 @@ public static class PartitionMetadata
         file.Sync();
     }
 
-    private static byte[] ContentOf(Guid topicId) => Encoding.UTF8.GetBytes($"{VersionLine}\n{TopicIdKey}{Uuid.ToText(topicId)}");
+    private static byte[] FormatContent(Guid topicId) => Encoding.UTF8.GetBytes($"{VersionLine}\n{TopicIdKey}{Uuid.ToText(topicId)}");
 }

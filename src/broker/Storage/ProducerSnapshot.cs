@@ -76,7 +76,7 @@ internal static class ProducerSnapshot
             LastTimestamp = timestamp,
             TransactionFirstOffset = BinaryPrimitives.ReadInt64BigEndian(entry[38..]),
         };
-        producer.MoveTo(BinaryPrimitives.ReadInt16BigEndian(entry[8..]));
+        producer.SetEpoch(BinaryPrimitives.ReadInt16BigEndian(entry[8..]));
         var lastOffset = BinaryPrimitives.ReadInt64BigEndian(entry[14..]);
         if (lastOffset >= 0)
         {

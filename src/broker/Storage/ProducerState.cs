@@ -26,7 +26,7 @@ internal sealed class ProducerState(long producerId)
 
     // A ring buffer of the newest batches.
     private Window _batches;
-    private int _oldest;
+    private int _oldestIndex;
     private int _count;
 
     public long ProducerId { get; } = producerId;
@@ -46,10 +46,10 @@ internal sealed class ProducerState(long producerId)
     public long LastMarkerOffset { get; set; } = RecordBatchHeader.None;
     public bool InTransaction => TransactionFirstOffset != RecordBatchHeader.None;
 
-    public ProducerBatch? LastBatch => _count == 0 ? null : _batches[(_oldest + _count - 1) % RememberedBatches];
+    public ProducerBatch? LastBatch => _count == 0 ? null : _batches[(_oldestIndex + _count - 1) % RememberedBatches];
 
     /// <summary>Sets the producer epoch. A new epoch discards the batches of the old one.</summary>
-    public void MoveTo(short epoch)
+    public void SetEpoch(short epoch)
     {
         if (epoch == Epoch) return;
         Epoch = epoch;
@@ -60,16 +60,16 @@ internal sealed class ProducerState(long producerId)
     {
         if (_count == RememberedBatches)
         {
-            _batches[_oldest] = batch;
-            _oldest = (_oldest + 1) % RememberedBatches;
+            _batches[_oldestIndex] = batch;
+            _oldestIndex = (_oldestIndex + 1) % RememberedBatches;
             return;
         }
-        _batches[(_oldest + _count) % RememberedBatches] = batch;
+        _batches[(_oldestIndex + _count) % RememberedBatches] = batch;
         _count++;
     }
 
     /// <summary>Inserts earlier batches, given oldest first, before the only known batch.</summary>
-    public void Recall(IReadOnlyCollection<ProducerBatch> earlier)
+    public void PrependBatches(IReadOnlyCollection<ProducerBatch> earlier)
     {
         if (LastBatch is not { } last) return;
         _count = 0;
@@ -78,7 +78,7 @@ internal sealed class ProducerState(long producerId)
     }
 
     /// <summary>Adds the earlier batches that another state of this producer knows. That state may be ahead of the log.</summary>
-    public void RecallFrom(ProducerState other)
+    public void PrependBatchesFrom(ProducerState other)
     {
         if (other.Epoch != Epoch || LastBatch is not { } last) return;
 
@@ -86,7 +86,7 @@ internal sealed class ProducerState(long producerId)
             .UnionBy(other.ListBatches(), batch => batch.LastOffset)
             .Where(batch => batch.LastOffset < last.LastOffset)
             .OrderBy(batch => batch.LastOffset);
-        Recall([.. earlierBatches]);
+        PrependBatches([.. earlierBatches]);
     }
 
     public bool TryFindDuplicate(in RecordBatchHeader header, out ProducerBatch duplicate)
@@ -95,11 +95,11 @@ internal sealed class ProducerState(long producerId)
         if (header.ProducerEpoch != Epoch) return false;
         for (var i = 0; i < _count; i++)
         {
-            duplicate = _batches[(_oldest + i) % RememberedBatches];
+            duplicate = _batches[(_oldestIndex + i) % RememberedBatches];
             if (duplicate.FirstSequence == header.BaseSequence && duplicate.LastSequence == header.LastSequence) return true;
         }
         return false;
     }
 
-    private IEnumerable<ProducerBatch> ListBatches() => Enumerable.Range(_oldest, _count).Select(index => _batches[index % RememberedBatches]);
+    private IEnumerable<ProducerBatch> ListBatches() => Enumerable.Range(_oldestIndex, _count).Select(index => _batches[index % RememberedBatches]);
 }

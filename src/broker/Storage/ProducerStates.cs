@@ -39,8 +39,8 @@ internal sealed class ProducerStates
     private readonly Lock _lock = new();
 
     // Transactions by first offset. The value is the marker's offset, or long.MaxValue while the transaction is open.
-    private readonly SortedDictionary<long, long> _ongoing = [];
-    private readonly SortedDictionary<long, long> _unreplicated = [];
+    private readonly SortedDictionary<long, long> _ongoingTransactions = [];
+    private readonly SortedDictionary<long, long> _unreplicatedTransactions = [];
 
     public int Count => _producers.Count;
     public IReadOnlyDictionary<long, ProducerState> Producers => _producers;
@@ -56,8 +56,8 @@ internal sealed class ProducerStates
     {
         get
         {
-            var ongoing = _ongoing.Count > 0 ? _ongoing.First().Key : long.MaxValue;
-            var unreplicated = _unreplicated.Count > 0 ? _unreplicated.First().Key : long.MaxValue;
+            var ongoing = _ongoingTransactions.Count > 0 ? _ongoingTransactions.First().Key : long.MaxValue;
+            var unreplicated = _unreplicatedTransactions.Count > 0 ? _unreplicatedTransactions.First().Key : long.MaxValue;
             var first = Math.Min(ongoing, unreplicated);
             return first < long.MaxValue ? first : null;
         }
@@ -65,7 +65,7 @@ internal sealed class ProducerStates
 
     /// <param name="entry">As for <see cref="Log.Append"/>.</param>
     /// <param name="duplicate">The batch as it was first appended, when the response is <see cref="ErrorCode.DuplicateSequenceNumber"/>.</param>
-    public ErrorCode Check(
+    public ErrorCode ValidateBatch(
         in RecordBatchHeader header, AppendOrigin origin, in EndTransactionMarker? marker, long entry,
         out ProducerBatch duplicate, out string? message)
     {
@@ -152,10 +152,10 @@ internal sealed class ProducerStates
         {
             if (IsForeign(header))
             {
-                return TrackForeign(header, marker);
+                return TrackForeignBatch(header, marker);
             }
 
-            return Track(header, marker, appendedAt);
+            return TrackBatch(header, marker, appendedAt);
         }
     }
 
@@ -199,22 +199,22 @@ internal sealed class ProducerStates
         producer.CoordinatorEpoch,
         producer.TransactionFirstOffset);
 
-    private CompletedTransaction? Track(in RecordBatchHeader header, in EndTransactionMarker? marker, TimeSpan? appendedAt = null)
+    private CompletedTransaction? TrackBatch(in RecordBatchHeader header, in EndTransactionMarker? marker, TimeSpan? appendedAt = null)
     {
         if (!_producers.TryGetValue(header.ProducerId, out var producer))
         {
             producer = new ProducerState(header.ProducerId);
             _producers.Add(header.ProducerId, producer);
         }
-        producer.MoveTo(header.ProducerEpoch);
+        producer.SetEpoch(header.ProducerEpoch);
         producer.LastTimestamp = header.MaxTimestamp;
         producer.AppendedAt = appendedAt;
-        if (marker is { } endMarker) return Complete(producer, endMarker, header.BaseOffset);
+        if (marker is { } endMarker) return CompleteTransaction(producer, endMarker, header.BaseOffset);
         producer.Add(new ProducerBatch(header.LastSequence, header.LastOffset, header.LastOffsetDelta, header.MaxTimestamp));
         if (header.IsTransactional && !producer.InTransaction)
         {
             producer.TransactionFirstOffset = header.BaseOffset;
-            _ongoing[header.BaseOffset] = long.MaxValue;
+            _ongoingTransactions[header.BaseOffset] = long.MaxValue;
         }
         return null;
     }
@@ -223,12 +223,12 @@ internal sealed class ProducerStates
     /// Keeps another cluster's producer only while its transaction is open. A producer of this cluster may get the same
     /// id later, and must not be checked against the other's sequences, epoch or coordinator epoch.
     /// </summary>
-    private CompletedTransaction? TrackForeign(in RecordBatchHeader header, in EndTransactionMarker? marker)
+    private CompletedTransaction? TrackForeignBatch(in RecordBatchHeader header, in EndTransactionMarker? marker)
     {
         CompletedTransaction? completed = null;
         if (header.IsTransactional || marker is not null)
         {
-            completed = Track(header, marker);
+            completed = TrackBatch(header, marker);
         }
 
         if (_producers.TryGetValue(header.ProducerId, out var producer) && !producer.InTransaction) _producers.Remove(header.ProducerId);
@@ -239,12 +239,12 @@ internal sealed class ProducerStates
     public long LastStableOffset(in CompletedTransaction completed)
     {
         var offsetAfterMarker = completed.LastOffset + 1;
-        if (_ongoing.Count == 0)
+        if (_ongoingTransactions.Count == 0)
         {
             return offsetAfterMarker;
         }
 
-        return Math.Min(_ongoing.First().Key, offsetAfterMarker);
+        return Math.Min(_ongoingTransactions.First().Key, offsetAfterMarker);
     }
 
     /// <summary>Forgets transactions that ended below <paramref name="highWatermark"/>: they no longer limit the last stable offset.</summary>
@@ -282,8 +282,8 @@ internal sealed class ProducerStates
     public void Clear(long endOffset)
     {
         lock (_lock) _producers.Clear();
-        _ongoing.Clear();
-        _unreplicated.Clear();
+        _ongoingTransactions.Clear();
+        _unreplicatedTransactions.Clear();
         EndOffset = endOffset;
     }
 
@@ -295,22 +295,22 @@ internal sealed class ProducerStates
             foreach (var producer in producers)
             {
                 _producers[producer.ProducerId] = producer;
-                if (producer.InTransaction) _ongoing[producer.TransactionFirstOffset] = long.MaxValue;
+                if (producer.InTransaction) _ongoingTransactions[producer.TransactionFirstOffset] = long.MaxValue;
             }
         }
     }
 
     private void RemoveTransactionsEndedBelow(long offset)
     {
-        while (_unreplicated.Count > 0)
+        while (_unreplicatedTransactions.Count > 0)
         {
-            var (firstOffset, markerOffset) = _unreplicated.First();
+            var (firstOffset, markerOffset) = _unreplicatedTransactions.First();
             if (markerOffset >= offset)
             {
                 return;
             }
 
-            _unreplicated.Remove(firstOffset);
+            _unreplicatedTransactions.Remove(firstOffset);
         }
     }
 
@@ -322,15 +322,15 @@ internal sealed class ProducerStates
         return header.BaseSequence == lastSequence + 1L || wrapsAround;
     }
 
-    private CompletedTransaction? Complete(ProducerState producer, in EndTransactionMarker marker, long offset)
+    private CompletedTransaction? CompleteTransaction(ProducerState producer, in EndTransactionMarker marker, long offset)
     {
         producer.CoordinatorEpoch = marker.CoordinatorEpoch;
         producer.LastMarkerOffset = offset;
         if (!producer.InTransaction) return null;
         var firstOffset = producer.TransactionFirstOffset;
         producer.TransactionFirstOffset = RecordBatchHeader.None;
-        _ongoing.Remove(firstOffset);
-        _unreplicated[firstOffset] = offset;
+        _ongoingTransactions.Remove(firstOffset);
+        _unreplicatedTransactions[firstOffset] = offset;
         return new CompletedTransaction(producer.ProducerId, firstOffset, offset, marker.Type == ControlRecordType.Abort);
     }
 }

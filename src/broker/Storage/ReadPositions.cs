@@ -20,18 +20,18 @@ internal sealed class ReadPositions(long baseOffset)
     {
         _slots ??= new long[1 << SlotBits];
         var slot = ((offset - baseOffset) << PositionBits) | (uint)position;
-        Volatile.Write(ref _slots[SlotOf(offset)], slot);
+        Volatile.Write(ref _slots[GetSlotIndex(offset)], slot);
     }
 
     public int? Find(long offset)
     {
         if (_slots is not { } slots) return null;
-        var slot = Volatile.Read(ref slots[SlotOf(offset)]);
+        var slot = Volatile.Read(ref slots[GetSlotIndex(offset)]);
         var relativeOffset = slot >>> PositionBits;
         var position = (int)slot;
         return relativeOffset == offset - baseOffset ? position : null;
     }
 
     // A multiplicative hash, because batches of equal size end at multiples of that size.
-    private static int SlotOf(long offset) => (int)(((ulong)offset * GoldenRatioMultiplier) >> (64 - SlotBits));
+    private static int GetSlotIndex(long offset) => (int)(((ulong)offset * GoldenRatioMultiplier) >> (64 - SlotBits));
 }

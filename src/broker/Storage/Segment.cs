@@ -33,10 +33,10 @@ internal sealed class Segment
         BaseOffset = baseOffset;
         CreatedMs = createdMs;
         _readPositions = new ReadPositions(baseOffset);
-        File = new LazyFile(disk, PathOf(LogFiles.LogSuffix) + mark);
-        Offsets = new OffsetIndex(disk, PathOf(LogFiles.IndexSuffix) + mark, baseOffset);
-        Times = new TimeIndex(disk, PathOf(LogFiles.TimeIndexSuffix) + mark, baseOffset);
-        Transactions = new TransactionIndex(disk, PathOf(LogFiles.TransactionIndexSuffix) + mark);
+        File = new LazyFile(disk, GetFilePath(LogFiles.LogSuffix) + mark);
+        Offsets = new OffsetIndex(disk, GetFilePath(LogFiles.IndexSuffix) + mark, baseOffset);
+        Times = new TimeIndex(disk, GetFilePath(LogFiles.TimeIndexSuffix) + mark, baseOffset);
+        Transactions = new TransactionIndex(disk, GetFilePath(LogFiles.TransactionIndexSuffix) + mark);
     }
 
     public string Folder { get; }
@@ -95,7 +95,7 @@ internal sealed class Segment
 
     private string[] FilePaths => [File.Path, Offsets.File.Path, Times.File.Path, Transactions.File.Path];
 
-    public string PathOf(string suffix) => LogFiles.Path(Folder, BaseOffset, suffix);
+    public string GetFilePath(string suffix) => LogFiles.Path(Folder, BaseOffset, suffix);
 
     public bool CanHold(long offset) => offset - BaseOffset is >= 0 and <= int.MaxValue;
 
@@ -103,7 +103,7 @@ internal sealed class Segment
     public void Write(ReadOnlySpan<byte> batches) => File.Write(_size, batches);
 
     /// <summary>Notes one batch at <paramref name="position"/> in the indexes.</summary>
-    public void Index(in RecordBatchHeader header, int position, int indexIntervalBytes)
+    public void IndexBatch(in RecordBatchHeader header, int position, int indexIntervalBytes)
     {
         FirstTimestamp ??= header.MaxTimestamp;
         TrackTimestamp(header.MaxTimestamp, header.LastOffset);
@@ -177,7 +177,7 @@ internal sealed class Segment
 
             index--;
             if (index < 0) return false;
-            entry = Offsets.At(index);
+            entry = Offsets.ReadEntry(index);
         }
 
         return false;
@@ -358,18 +358,18 @@ internal sealed class Segment
         return false;
     }
 
-    /// <summary>Calls <see cref="DropHold"/>, and <see cref="End"/> if the caller was the last holder.</summary>
+    /// <summary>Calls <see cref="DropHold"/>, and <see cref="CloseAndDeleteIfMarked"/> if the caller was the last holder.</summary>
     public void Release()
     {
         var wasLastHold = DropHold();
-        if (wasLastHold) End();
+        if (wasLastHold) CloseAndDeleteIfMarked();
     }
 
-    /// <returns>True if the caller was the last holder, and must now call <see cref="End"/>.</returns>
+    /// <returns>True if the caller was the last holder, and must now call <see cref="CloseAndDeleteIfMarked"/>.</returns>
     public bool DropHold() => Interlocked.Decrement(ref _holders) == 0;
 
     /// <summary>Closes the files, and deletes them if they are marked for deletion, which can be slow.</summary>
-    public void End()
+    public void CloseAndDeleteIfMarked()
     {
         CloseFiles();
         if (!_markedForDeletion) return;
@@ -397,17 +397,17 @@ internal sealed class Segment
         _markedForDeletion = true;
         var mark = LogFiles.DeletedSuffix;
         // Find a free name: an earlier segment with the same base offset may still wait for deletion, and have readers.
-        for (var i = 1; _disk.FileExists(PathOf(LogFiles.LogSuffix) + mark); i++) mark = $".{i}{LogFiles.DeletedSuffix}";
-        File.Rename(PathOf(LogFiles.LogSuffix) + mark);
+        for (var i = 1; _disk.FileExists(GetFilePath(LogFiles.LogSuffix) + mark); i++) mark = $".{i}{LogFiles.DeletedSuffix}";
+        File.Rename(GetFilePath(LogFiles.LogSuffix) + mark);
         RenameIndexes(mark);
     }
 
     /// <summary>Renames the index files to the segment's name plus the given suffix.</summary>
     public void RenameIndexes(string mark)
     {
-        Offsets.File.Rename(PathOf(LogFiles.IndexSuffix) + mark);
-        Times.File.Rename(PathOf(LogFiles.TimeIndexSuffix) + mark);
-        Transactions.File.Rename(PathOf(LogFiles.TransactionIndexSuffix) + mark);
+        Offsets.File.Rename(GetFilePath(LogFiles.IndexSuffix) + mark);
+        Times.File.Rename(GetFilePath(LogFiles.TimeIndexSuffix) + mark);
+        Transactions.File.Rename(GetFilePath(LogFiles.TransactionIndexSuffix) + mark);
     }
 
     /// <summary>Closes and deletes the files of a segment that never was a part of the log.</summary>

@@ -27,9 +27,9 @@ internal static class TextCheckpoint
     }
 
     public static void Write(IDisk disk, string path, IEnumerable<string> entries, bool sync, bool syncFolder = true) =>
-        disk.Replace(path, ContentOf(entries), sync, syncFolder);
+        disk.Replace(path, FormatContent(entries), sync, syncFolder);
 
-    public static byte[] ContentOf(IEnumerable<string> entries)
+    public static byte[] FormatContent(IEnumerable<string> entries)
     {
         var body = new StringBuilder();
         var count = 0;
@@ -38,14 +38,14 @@ internal static class TextCheckpoint
             body.Append(entry).Append('\n');
             count++;
         }
-        return Encoding.UTF8.GetBytes(HeaderOf(count) + body);
+        return Encoding.UTF8.GetBytes(FormatHeader(count) + body);
     }
 
-    public static string HeaderOf(int count) => $"{Version}\n{count}\n";
+    public static string FormatHeader(int count) => $"{Version}\n{count}\n";
 
-    public static bool TryLong(string text, out long value) =>
+    public static bool TryParseLong(string text, out long value) =>
         long.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out value);
 
-    public static bool TryInt(string text, out int value) =>
+    public static bool TryParseInt(string text, out int value) =>
         int.TryParse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out value);
 }

@@ -23,10 +23,10 @@ internal sealed class TimeIndex(IDisk disk, string path, long baseOffset) : IDis
     {
         if (!_entries.TryOpenSealed()) return false;
         if (Count == 0) return true;
-        var (timestamp, offset) = At(Count - 1);
+        var (timestamp, offset) = ReadEntry(Count - 1);
         if (offset < baseOffset) return false;
 
-        return Count == 1 || At(0).Timestamp < timestamp;
+        return Count == 1 || ReadEntry(0).Timestamp < timestamp;
     }
 
     /// <summary>
@@ -36,7 +36,7 @@ internal sealed class TimeIndex(IDisk disk, string path, long baseOffset) : IDis
     {
         if (Count > 0)
         {
-            var last = At(Count - 1);
+            var last = ReadEntry(Count - 1);
             if (timestamp <= last.Timestamp || offset < last.Offset) return;
         }
         else if (timestamp < 0)
@@ -49,11 +49,11 @@ internal sealed class TimeIndex(IDisk disk, string path, long baseOffset) : IDis
         _entries.Append(entry);
     }
 
-    public (long Timestamp, long Offset) At(int index)
+    public (long Timestamp, long Offset) ReadEntry(int index)
     {
         Span<byte> entry = stackalloc byte[EntryBytes];
         _ = _entries.Read(index, entry);
-        return Parse(entry);
+        return ParseEntry(entry);
     }
 
     /// <summary>The last entry, which is a sealed segment's largest timestamp; (-1, base offset) when there is none.</summary>
@@ -62,7 +62,7 @@ internal sealed class TimeIndex(IDisk disk, string path, long baseOffset) : IDis
         get
         {
             var count = Count;
-            return count > 0 ? At(count - 1) : (RecordBatchHeader.None, baseOffset);
+            return count > 0 ? ReadEntry(count - 1) : (RecordBatchHeader.None, baseOffset);
         }
     }
 
@@ -71,10 +71,10 @@ internal sealed class TimeIndex(IDisk disk, string path, long baseOffset) : IDis
     {
         Span<byte> entry = stackalloc byte[EntryBytes];
         var index = _entries.Floor(timestamp - 1, entry);
-        return index < 0 ? null : Parse(entry);
+        return index < 0 ? null : ParseEntry(entry);
     }
 
-    public IEnumerable<(long Timestamp, long Offset)> Entries() => _entries.Entries(Parse);
+    public IEnumerable<(long Timestamp, long Offset)> Entries() => _entries.Entries(ParseEntry);
 
     /// <summary>Drops the entries of <paramref name="offset"/> and above.</summary>
     public void TruncateTo(long offset)
@@ -84,7 +84,7 @@ internal sealed class TimeIndex(IDisk disk, string path, long baseOffset) : IDis
         while (low < high)
         {
             var middle = (low + high) / 2;
-            if (At(middle).Offset < offset) low = middle + 1;
+            if (ReadEntry(middle).Offset < offset) low = middle + 1;
             else high = middle;
         }
         _entries.Truncate(low);
@@ -92,6 +92,6 @@ internal sealed class TimeIndex(IDisk disk, string path, long baseOffset) : IDis
 
     public void Dispose() => _entries.Dispose();
 
-    private (long Timestamp, long Offset) Parse(ReadOnlySpan<byte> entry) =>
+    private (long Timestamp, long Offset) ParseEntry(ReadOnlySpan<byte> entry) =>
         (BinaryPrimitives.ReadInt64BigEndian(entry), baseOffset + BinaryPrimitives.ReadInt32BigEndian(entry[8..]));
 }

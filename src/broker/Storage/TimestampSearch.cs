@@ -21,7 +21,7 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
             if (!mayHoldRecord || !segment.TryAcquire()) continue;
             try
             {
-                var found = FindChecked(segment, startOffset, timestampMs);
+                var found = FindInVerifiedBatches(segment, startOffset, timestampMs);
                 if (found.IsFound) return found.Offset < maxOffsetExclusive ? found : TimestampOffset.None;
             }
             finally
@@ -45,7 +45,7 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
             if (!segment.TryAcquire()) continue;
             try
             {
-                var found = FindLatestIn(segment, startOffset);
+                var found = FindMaxTimestampInSegment(segment, startOffset);
                 if (found.TimestampMs > latest.TimestampMs) latest = found;
             }
             finally
@@ -57,9 +57,9 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
     });
 
     /// <returns>The offset of a damaged batch if the search meets one: the record may be there, and the client's fetch then gets the error.</returns>
-    private TimestampOffset FindChecked(Segment segment, long fromOffset, long timestampMs)
+    private TimestampOffset FindInVerifiedBatches(Segment segment, long fromOffset, long timestampMs)
     {
-        if (segments.BoundsOf(segment) is not { } bounds) return ScanForTimestamp(segment, fromOffset, timestampMs, segment.BaseOffset);
+        if (segments.GetBounds(segment) is not { } bounds) return ScanForTimestamp(segment, fromOffset, timestampMs, segment.BaseOffset);
 
         var searchStartOffset = FindSearchStartOffset(bounds, timestampMs);
         using var reader = new BatchReader(bounds, epochs, ReadAheadBytes);
@@ -70,7 +70,7 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
             if (FindInBatch(reader.Batch, reader.Header, fromOffset, timestampMs) is { IsFound: true } found) return found;
         }
         if (reader.Fault is null) return TimestampOffset.None;
-        damage.SuspectIfNew(segment, reader);
+        damage.MarkSuspectIfDamageIsNew(segment, reader);
         var offset = Math.Max(reader.NextOffset, fromOffset);
         return new TimestampOffset(timestampMs, offset, epochs.EpochOf(offset) ?? -1);
     }
@@ -92,7 +92,7 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
 
         if (entry.Offset < bounds.EndOffset)
         {
-            damage.Suspect(segment);
+            damage.MarkSuspect(segment);
         }
 
         return segment.BaseOffset;
@@ -113,13 +113,13 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
         {
             if (!MayHoldRecord(scanner.Header, fromOffset, timestampMs)) continue;
 
-            var found = Choose(FirstAt, segment, scanner.Header, scanner.Position, fromOffset, timestampMs);
+            var found = ReadAndSearchBatch(FindFirstRecord, segment, scanner.Header, scanner.Position, fromOffset, timestampMs);
             if (found.IsFound) return found;
         }
         return TimestampOffset.None;
     }
 
-    private static TimestampOffset FindLatestIn(Segment segment, long fromOffset)
+    private static TimestampOffset FindMaxTimestampInSegment(Segment segment, long fromOffset)
     {
         if (segment.OffsetOfLargestTimestamp < fromOffset) return ScanForMaxTimestamp(segment, fromOffset);
         // This search can fail in two cases. The index has the batch's last offset, but the record may be earlier in the batch and below the log
@@ -156,7 +156,7 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
             {
                 // The log starts inside this batch. The header's timestamp may belong to a record below the start, so
                 // read the records.
-                latest = Choose(Latest, segment, header, scanner.Position, fromOffset, header.MaxTimestamp);
+                latest = ReadAndSearchBatch(FindLatestRecord, segment, header, scanner.Position, fromOffset, header.MaxTimestamp);
             }
         }
 
@@ -165,16 +165,16 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
             return latest;
         }
 
-        return Choose(FirstAt, segment, found.Header, found.Position, fromOffset, found.Header.MaxTimestamp);
+        return ReadAndSearchBatch(FindFirstRecord, segment, found.Header, found.Position, fromOffset, found.Header.MaxTimestamp);
     }
 
     private delegate TimestampOffset RecordChoice(ReadOnlySpan<byte> records, in RecordBatchHeader header, long fromOffset, long timestampMs);
 
-    private static TimestampOffset Choose(
+    private static TimestampOffset ReadAndSearchBatch(
         RecordChoice findRecord, Segment segment, in RecordBatchHeader header, int position, long fromOffset, long timestampMs)
     {
         // All records of such a batch have the append time, so the batch need not be read.
-        if (header.TimestampType == TimestampType.LogAppendTime) return ChooseIn(findRecord, [], header, fromOffset, timestampMs);
+        if (header.TimestampType == TimestampType.LogAppendTime) return SearchBatch(findRecord, [], header, fromOffset, timestampMs);
         var bytes = BytePool.Rent(header.SizeInBytes);
         try
         {
@@ -185,7 +185,7 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
                 return TimestampOffset.None;
             }
 
-            return ChooseIn(findRecord, batch, header, fromOffset, timestampMs);
+            return SearchBatch(findRecord, batch, header, fromOffset, timestampMs);
         }
         finally
         {
@@ -194,9 +194,9 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
     }
 
     public static TimestampOffset FindInBatch(ReadOnlySpan<byte> batch, in RecordBatchHeader header, long fromOffset, long timestampMs) =>
-        ChooseIn(FirstAt, batch, header, fromOffset, timestampMs);
+        SearchBatch(FindFirstRecord, batch, header, fromOffset, timestampMs);
 
-    private static TimestampOffset ChooseIn(
+    private static TimestampOffset SearchBatch(
         RecordChoice findRecord, ReadOnlySpan<byte> batch, in RecordBatchHeader header, long fromOffset, long timestampMs)
     {
         if (header.TimestampType == TimestampType.LogAppendTime)
@@ -210,7 +210,7 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
         using (unpacked) return findRecord(unpacked!.Span, header, fromOffset, timestampMs);
     }
 
-    private static TimestampOffset FirstAt(ReadOnlySpan<byte> records, in RecordBatchHeader header, long fromOffset, long timestampMs)
+    private static TimestampOffset FindFirstRecord(ReadOnlySpan<byte> records, in RecordBatchHeader header, long fromOffset, long timestampMs)
     {
         var reader = new RecordReader(records);
         while (reader.TryRead(out var record))
@@ -222,7 +222,7 @@ internal sealed class TimestampSearch(LogFolder folder, LogSegments segments, Lo
         return TimestampOffset.None;
     }
 
-    private static TimestampOffset Latest(ReadOnlySpan<byte> records, in RecordBatchHeader header, long fromOffset, long maxTimestampMs)
+    private static TimestampOffset FindLatestRecord(ReadOnlySpan<byte> records, in RecordBatchHeader header, long fromOffset, long maxTimestampMs)
     {
         var latest = TimestampOffset.None;
         var reader = new RecordReader(records);

@@ -20,10 +20,10 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
     internal const int MaxExtraLines = 256;
 
     private readonly string _path = Path.Combine(directory, Name);
-    private readonly Lock _writing = new();
+    private readonly Lock _writeLock = new();
     private readonly Dictionary<string, Guid> _ids = [];
     private readonly ConcurrentQueue<(string Topic, Guid Id)> _queued = new();
-    private int _lines;
+    private int _lineCount;
 
     /// <summary>False until this process has replaced the file, whose end may be torn or not durable, and again after a failed write.</summary>
     private bool _mayAppend;
@@ -31,14 +31,14 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
     /// <summary>Reads the file, and writes the id of each loaded log that was in use and has lost its own.</summary>
     public void RestoreIds()
     {
-        lock (_writing)
+        lock (_writeLock)
         {
             if (!disk.FileExists(_path)) return;
             foreach (var line in Encoding.UTF8.GetString(disk.ReadAll(_path)).Split('\n'))
             {
                 if (line.Split(' ') is not [var topic, var idText, _] || !Uuid.TryParse(idText, out var id)) continue;
 
-                var hasValidChecksum = LineOf(topic, id) == line + '\n';
+                var hasValidChecksum = FormatLine(topic, id) == line + '\n';
                 if (hasValidChecksum) _ids[topic] = id;
             }
             foreach (var (partition, log) in logs)
@@ -47,18 +47,18 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
                 var wasUsed = log.LogEndOffset > 0 || log.LeaderEpochs.Latest is not null;
                 if (log.TopicId is null && wasUsed && _ids.TryGetValue(partition.Topic, out var id)) log.WriteTopicId(id);
             }
-            RemoveOutdated();
+            RemoveOutdatedIds();
         }
     }
 
     /// <summary>Completes a <see cref="Record"/> that the last process may have begun: its log has an id, which may be durable nowhere.</summary>
     public void SyncInterrupted()
     {
-        lock (_writing)
+        lock (_writeLock)
         {
             foreach (var (partition, log) in logs)
             {
-                if (log is not { LogEndOffset: 0, TopicId: { } id } || Has((partition.Topic, id))) continue;
+                if (log is not { LogEndOffset: 0, TopicId: { } id } || IsRecorded((partition.Topic, id))) continue;
                 PartitionMetadata.Sync(disk, log.Folder);
                 disk.SyncFolder(log.Folder);
             }
@@ -73,12 +73,12 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
     {
         // Topics that are created during a sync share the next one.
         _queued.Enqueue((topic, id));
-        lock (_writing)
+        lock (_writeLock)
         {
             var entries = new List<(string Topic, Guid Id)>();
             while (_queued.TryDequeue(out var queued)) entries.Add(queued);
             entries.Add((topic, id));
-            if (!_mayAppend || !entries.TrueForAll(Has)) Write(entries);
+            if (!_mayAppend || !entries.TrueForAll(IsRecorded)) WriteEntries(entries);
         }
     }
 
@@ -86,67 +86,67 @@ internal sealed class TopicIdFile(IDisk disk, string directory, IReadOnlyDiction
     /// An earlier version may have recreated a topic without updating this file. If a log of that topic later lost its
     /// <c>partition.metadata</c>, it would get the old id, and be set aside as a stray.
     /// </summary>
-    private void RemoveOutdated()
+    private void RemoveOutdatedIds()
     {
         var isOutdated = false;
         var logsByTopic = logs.Values.Where(log => log.TopicId is not null).GroupBy(log => log.TopicPartition.Topic);
         foreach (var topicLogs in logsByTopic)
         {
-            var isIdInUse = topicLogs.Any(log => Has((topicLogs.Key, log.TopicId!.Value)));
+            var isIdInUse = topicLogs.Any(log => IsRecorded((topicLogs.Key, log.TopicId!.Value)));
             if (!isIdInUse)
             {
                 isOutdated |= _ids.Remove(topicLogs.Key);
             }
         }
-        if (isOutdated) Rewrite();
+        if (isOutdated) RewriteFile();
     }
 
-    private void Write(List<(string Topic, Guid Id)> entries)
+    private void WriteEntries(List<(string Topic, Guid Id)> entries)
     {
-        var appends = _mayAppend && _lines < logs.Count + MaxExtraLines;
+        var appends = _mayAppend && _lineCount < logs.Count + MaxExtraLines;
         _mayAppend = false;
         var lines = new List<string>();
-        foreach (var (topic, id) in entries.Where(entry => !Has(entry)))
+        foreach (var (topic, id) in entries.Where(entry => !IsRecorded(entry)))
         {
-            if (_ids.ContainsKey(topic)) SyncIdsOf(topic);
+            if (_ids.ContainsKey(topic)) SyncPartitionMetadata(topic);
             _ids[topic] = id;
-            lines.Add(LineOf(topic, id));
+            lines.Add(FormatLine(topic, id));
         }
-        if (appends) Append(lines);
-        else Rewrite();
+        if (appends) AppendLines(lines);
+        else RewriteFile();
         _mayAppend = true;
     }
 
-    private bool Has((string Topic, Guid Id) entry) => _ids.TryGetValue(entry.Topic, out var id) && id == entry.Id;
+    private bool IsRecorded((string Topic, Guid Id) entry) => _ids.TryGetValue(entry.Topic, out var id) && id == entry.Id;
 
-    private static string LineOf(string topic, Guid id)
+    private static string FormatLine(string topic, Guid id)
     {
         var entry = $"{topic} {Uuid.ToText(id)}";
         return $"{entry} {Crc32C.Compute(Encoding.UTF8.GetBytes(entry))}\n";
     }
 
-    private void Append(List<string> lines)
+    private void AppendLines(List<string> lines)
     {
         using var file = disk.Open(_path, FileOpenMode.ReadWrite);
         file.Write(disk.FileLength(_path), Encoding.UTF8.GetBytes(string.Concat(lines)));
         file.Sync();
-        _lines += lines.Count;
+        _lineCount += lines.Count;
     }
 
-    private void Rewrite()
+    private void RewriteFile()
     {
         var topicsOnDisk = FolderScan.Take(disk, directory).Partitions.Keys.Select(partition => partition.Topic).ToList();
         // A folder that was just renamed for deletion must not return once its line is gone.
         disk.SyncFolder(directory);
         foreach (var topic in _ids.Keys.Except(topicsOnDisk).ToList()) _ids.Remove(topic);
 
-        var content = string.Concat(_ids.Select(entry => LineOf(entry.Key, entry.Value)));
+        var content = string.Concat(_ids.Select(entry => FormatLine(entry.Key, entry.Value)));
         disk.Replace(_path, Encoding.UTF8.GetBytes(content), sync: true);
-        _lines = _ids.Count;
+        _lineCount = _ids.Count;
     }
 
     /// <summary>Folders of the earlier topic may still wait for their deletion, and can no longer rely on this file.</summary>
-    private void SyncIdsOf(string topic)
+    private void SyncPartitionMetadata(string topic)
     {
         foreach (var folder in disk.Folders(directory))
         {

@@ -27,7 +27,7 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
 {
     public const int EntryBytes = 34;
     private const int LastOffsetAt = 18;
-    private const int EntriesAtOnce = 64;
+    private const int EntriesPerRead = 64;
     private const int MinChecksumCapacity = 8;
     private const short Version = 0;
     private readonly IndexFile _entries = new(disk, path, EntryBytes, keyBytes: sizeof(long), keyAt: LastOffsetAt, mayBeMissing: true);
@@ -46,7 +46,7 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
         get
         {
             var count = _entries.Count;
-            return count > 0 ? At(count - 1).LastOffset : -1;
+            return count > 0 ? ReadEntry(count - 1).LastOffset : -1;
         }
     }
 
@@ -84,7 +84,7 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
     public bool Verify() =>
         !_isDamaged && _entries.Entries(Crc32C.Compute).Index().All(entry => IsIntact(entry.Index, entry.Item));
 
-    public IEnumerable<AbortedTransaction> Entries() => _entries.Entries(Parse);
+    public IEnumerable<AbortedTransaction> Entries() => _entries.Entries(ParseEntry);
 
     public void Append(in AbortedTransaction aborted)
     {
@@ -107,9 +107,9 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
     /// <exception cref="InvalidDataException">An entry is damaged, or a concurrent truncation has removed it.</exception>
     public bool Find(long fromOffset, long toExclusive, ImmutableArray<AbortedTransaction>.Builder found)
     {
-        if (_isDamaged) throw Damaged();
+        if (_isDamaged) throw CreateDamageException();
         if (_entries.Count == 0) return true;
-        Span<byte> entries = stackalloc byte[EntriesAtOnce * EntryBytes];
+        Span<byte> entries = stackalloc byte[EntriesPerRead * EntryBytes];
         // Begin with the last entry below the range: if that one is intact, damage elsewhere has not misled the search.
         var index = Math.Max(0, _entries.Floor(fromOffset - 1, entries[..EntryBytes]));
         while (true)
@@ -120,8 +120,8 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
             for (var i = 0; i < entriesRead; i++)
             {
                 var entry = entries.Slice(i * EntryBytes, EntryBytes);
-                if (!IsIntact(index + i, Crc32C.Compute(entry))) throw Damaged();
-                var aborted = Parse(entry);
+                if (!IsIntact(index + i, Crc32C.Compute(entry))) throw CreateDamageException();
+                var aborted = ParseEntry(entry);
                 if (aborted.LastOffset < fromOffset) continue;
                 if (aborted.FirstOffset < toExclusive) found.Add(aborted);
                 // No transaction was open below this last stable offset, so those with later markers begin above the range.
@@ -154,19 +154,19 @@ internal sealed class TransactionIndex(IDisk disk, string path) : IDisposable
         return index < checksums.Length && checksums[index] == checksum;
     }
 
-    private InvalidDataException Damaged() => new($"The transaction index '{_entries.Path}' is damaged.");
+    private InvalidDataException CreateDamageException() => new($"The transaction index '{_entries.Path}' is damaged.");
 
-    private AbortedTransaction At(int index)
+    private AbortedTransaction ReadEntry(int index)
     {
         Span<byte> entry = stackalloc byte[EntryBytes];
         _ = _entries.Read(index, entry);
-        return Parse(entry);
+        return ParseEntry(entry);
     }
 
     private static (short Version, long LastOffset) ParseVersionAndLastOffset(ReadOnlySpan<byte> entry) =>
-        (BinaryPrimitives.ReadInt16BigEndian(entry), Parse(entry).LastOffset);
+        (BinaryPrimitives.ReadInt16BigEndian(entry), ParseEntry(entry).LastOffset);
 
-    private static AbortedTransaction Parse(ReadOnlySpan<byte> entry) => new(
+    private static AbortedTransaction ParseEntry(ReadOnlySpan<byte> entry) => new(
         ProducerId: BinaryPrimitives.ReadInt64BigEndian(entry[2..]),
         FirstOffset: BinaryPrimitives.ReadInt64BigEndian(entry[10..]),
         LastOffset: BinaryPrimitives.ReadInt64BigEndian(entry[LastOffsetAt..]),

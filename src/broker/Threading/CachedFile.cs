@@ -13,7 +13,7 @@ public static unsafe partial class CachedFile
     private const int WouldBlock = 11;
 
     /// <summary>The kernel reads ahead in blocks of this size, and evicts in larger ones.</summary>
-    private const int StretchBytes = 128 * 1024;
+    private const int ReadAheadBlockBytes = 128 * 1024;
 
     private static readonly bool IsAvailable = HasPreadv2();
 
@@ -43,7 +43,7 @@ public static unsafe partial class CachedFile
     public static bool Holds(SafeFileHandle file, long position, int length)
     {
         Span<byte> probe = stackalloc byte[1];
-        for (var offset = 0; offset < length; offset += StretchBytes)
+        for (var offset = 0; offset < length; offset += ReadAheadBlockBytes)
         {
             if (Read(file, position + offset, probe) == 0)
             {

@@ -22,13 +22,13 @@ internal sealed partial class Epoll
     /// <summary><c>struct epoll_event</c> has 4 bytes of flags first and 8 bytes of data last. It is packed only on x64.</summary>
     private static readonly int EventBytes = RuntimeInformation.ProcessArchitecture == Architecture.X64 ? 12 : 16;
 
-    private readonly SafeFileHandle _instance = HandleOf(Create(CloseOnExec));
+    private readonly SafeFileHandle _instance = WrapDescriptor(Create(CloseOnExec));
 
     /// <summary>An eventfd. It is never read: each write is an edge, and its counter has 64 bits.</summary>
-    private readonly SafeFileHandle _wakes = HandleOf(CreateCounter(0, CloseOnExec));
+    private readonly SafeFileHandle _wakeCounter = WrapDescriptor(CreateCounter(0, CloseOnExec));
     private readonly byte[] _events = GC.AllocateArray<byte>(MaxEvents * EventBytes, pinned: true);
 
-    public Epoll() => Add(_wakes, id: 0, Readable);
+    public Epoll() => Add(_wakeCounter, id: 0, Readable);
 
     public static bool IsSupported { get; } =
         OperatingSystem.IsLinux() && RuntimeInformation.ProcessArchitecture is Architecture.X64 or Architecture.Arm64;
@@ -43,7 +43,7 @@ internal sealed partial class Epoll
     }
 
     /// <summary>Ends the current or next wait with an event of id 0.</summary>
-    public void Wake() => ThrowIfFailed(AddToCounter(_wakes, 1));
+    public void Wake() => ThrowIfFailed(AddToCounter(_wakeCounter, 1));
 
     /// <returns>The number of events, which may be 0.</returns>
     public int Wait(bool blocks)
@@ -58,13 +58,13 @@ internal sealed partial class Epoll
         return ThrowIfFailed(count);
     }
 
-    public (long Id, uint Events) EventAt(int index)
+    public (long Id, uint Events) GetEvent(int index)
     {
         var entry = _events.AsSpan(index * EventBytes, EventBytes);
         return (MemoryMarshal.Read<long>(entry[^sizeof(long)..]), MemoryMarshal.Read<uint>(entry));
     }
 
-    private static SafeFileHandle HandleOf(int descriptor) => new(ThrowIfFailed(descriptor), ownsHandle: true);
+    private static SafeFileHandle WrapDescriptor(int descriptor) => new(ThrowIfFailed(descriptor), ownsHandle: true);
 
     private static int ThrowIfFailed(int result)
     {

@@ -10,7 +10,7 @@ public sealed class EventLoop : SynchronizationContext
     /// <summary>Keeps work that queues more work from starving the sockets.</summary>
     private static readonly TimeSpan MaxPollInterval = TimeSpan.FromMilliseconds(1);
 
-    private static readonly Lock Creating = new();
+    private static readonly Lock CreationLock = new();
     private static readonly EventLoop?[] Loops = new EventLoop?[Environment.ProcessorCount];
     private static int _nextIndex;
 
@@ -43,10 +43,10 @@ public sealed class EventLoop : SynchronizationContext
     /// <exception cref="System.Net.Sockets.SocketException">No file descriptor is left.</exception>
     public static EventLoop Next()
     {
-        lock (Creating)
+        lock (CreationLock)
         {
             _nextIndex = (_nextIndex + 1) % Loops.Length;
-            Loops[_nextIndex] ??= Start();
+            Loops[_nextIndex] ??= StartLoop();
             return Loops[_nextIndex]!;
         }
     }
@@ -98,7 +98,7 @@ public sealed class EventLoop : SynchronizationContext
     }
 
     /// <summary>Takes the loop if it is still in that turn, and runs it until another thread takes it.</summary>
-    internal void RunAfter(long turnNumber)
+    internal void TakeOverAndRun(long turnNumber)
     {
         var emptyContext = ExecutionContext.Capture()!;
         var polledAt = 0L;
@@ -107,7 +107,7 @@ public sealed class EventLoop : SynchronizationContext
             WorkItem item;
             while (Stopwatch.GetElapsedTime(polledAt) > MaxPollInterval || !_work.TryDequeue(out item))
             {
-                Poll();
+                PollSockets();
                 polledAt = Stopwatch.GetTimestamp();
             }
 
@@ -123,7 +123,7 @@ public sealed class EventLoop : SynchronizationContext
         SetSynchronizationContext(null);
     }
 
-    private static EventLoop Start()
+    private static EventLoop StartLoop()
     {
         var loop = new EventLoop();
         LoopWatchdog.Add(loop);
@@ -141,7 +141,7 @@ public sealed class EventLoop : SynchronizationContext
         if (wasPolling) _epoll.Wake();
     }
 
-    private void Poll()
+    private void PollSockets()
     {
         // The flag is set before the queue is checked, and Enqueue does the reverse. Both have a fence in between, so one sees the other.
         Interlocked.Exchange(ref _isPolling, true);
@@ -149,10 +149,10 @@ public sealed class EventLoop : SynchronizationContext
         Volatile.Write(ref _isPolling, false);
         for (var i = 0; i < count; i++)
         {
-            var (id, events) = _epoll.EventAt(i);
+            var (id, events) = _epoll.GetEvent(i);
             if (_watches.TryGetValue(id, out var watch))
             {
-                watch.Add(events);
+                watch.AddEvents(events);
                 Queue(watch);
             }
         }

@@ -12,19 +12,19 @@ public sealed class FairWorkQueue(Action<IThreadPoolWorkItem> queueInPool) : ITh
     public const int MaxInPool = 32;
 
     private readonly ConcurrentQueue<IThreadPoolWorkItem> _work = new();
-    private int _waiting;
+    private int _waitingCount;
 
     public void Queue(IThreadPoolWorkItem work)
     {
         _work.Enqueue(work);
-        var waitingCount = Interlocked.Increment(ref _waiting);
+        var waitingCount = Interlocked.Increment(ref _waitingCount);
         if (waitingCount <= MaxInPool) queueInPool(this);
     }
 
     void IThreadPoolWorkItem.Execute()
     {
         // Pass this place in the pool's queue on to an item that has none, before running work that may block.
-        var waitingCount = Interlocked.Decrement(ref _waiting);
+        var waitingCount = Interlocked.Decrement(ref _waitingCount);
         if (waitingCount >= MaxInPool) queueInPool(this);
 
         if (_work.TryDequeue(out var work)) work.Execute();

@@ -4,27 +4,27 @@ namespace Milena.Threading;
 internal static class LoopThreads
 {
     /// <summary>Enough concurrent reads to keep a disk busy.</summary>
-    private const int MaxBlocked = 32;
+    private const int MaxBlockedThreads = 32;
 
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(30);
-    private static readonly Queue<Turn> Offered = new();
-    private static int _count;
-    private static int _idle;
+    private static readonly Queue<Turn> OfferedTurns = new();
+    private static int _threadCount;
+    private static int _idleThreadCount;
 
     /// <summary>An estimate. Without capacity, only the watchdog adds threads, and slowly.</summary>
-    public static bool HasCapacity => Volatile.Read(ref _count) - Volatile.Read(ref _idle) < Environment.ProcessorCount + MaxBlocked;
+    public static bool HasCapacity => Volatile.Read(ref _threadCount) - Volatile.Read(ref _idleThreadCount) < Environment.ProcessorCount + MaxBlockedThreads;
 
     /// <summary>Has another thread take over the loop, unless the turn ends first.</summary>
     public static void Offer(Turn turn)
     {
-        lock (Offered)
+        lock (OfferedTurns)
         {
-            if (Offered.Contains(turn)) return;
+            if (OfferedTurns.Contains(turn)) return;
             try
             {
-                if (Offered.Count >= _idle) StartThread();
-                Offered.Enqueue(turn);
-                Monitor.Pulse(Offered);
+                if (OfferedTurns.Count >= _idleThreadCount) StartThread();
+                OfferedTurns.Enqueue(turn);
+                Monitor.Pulse(OfferedTurns);
             }
             catch (Exception e) when (e is OutOfMemoryException or ThreadStartException)
             {
@@ -35,30 +35,30 @@ internal static class LoopThreads
 
     private static void StartThread()
     {
-        new Thread(Run) { IsBackground = true, Name = "milena.loop" }.UnsafeStart();
-        _count++;
-        _idle++;
+        new Thread(RunOfferedLoops) { IsBackground = true, Name = "milena.loop" }.UnsafeStart();
+        _threadCount++;
+        _idleThreadCount++;
     }
 
-    private static void Run()
+    private static void RunOfferedLoops()
     {
-        while (TryTake(out var turn))
+        while (TryTakeOfferedTurn(out var turn))
         {
-            turn.Loop!.RunAfter(turn.Number);
-            lock (Offered) _idle++;
+            turn.Loop!.TakeOverAndRun(turn.Number);
+            lock (OfferedTurns) _idleThreadCount++;
         }
     }
 
     /// <returns>False if this thread is to end.</returns>
-    private static bool TryTake(out Turn turn)
+    private static bool TryTakeOfferedTurn(out Turn turn)
     {
-        lock (Offered)
+        lock (OfferedTurns)
         {
             var wasPulsed = true;
-            while (Offered.Count == 0 && wasPulsed) wasPulsed = Monitor.Wait(Offered, IdleTimeout);
-            _idle--;
-            if (Offered.TryDequeue(out turn)) return true;
-            _count--;
+            while (OfferedTurns.Count == 0 && wasPulsed) wasPulsed = Monitor.Wait(OfferedTurns, IdleTimeout);
+            _idleThreadCount--;
+            if (OfferedTurns.TryDequeue(out turn)) return true;
+            _threadCount--;
             return false;
         }
     }

@@ -10,15 +10,15 @@ internal static class LoopWatchdog
     private static readonly AutoResetEvent Resumed = new(initialState: false);
 
     /// <summary>The turn of each loop at the last check, and how many checks it had lasted.</summary>
-    private static readonly List<(Turn Turn, int Checks)> Seen = [];
+    private static readonly List<(Turn Turn, int Checks)> ObservedTurns = [];
     private static bool _isPaused;
 
     public static void Add(EventLoop loop)
     {
-        lock (Seen)
+        lock (ObservedTurns)
         {
-            if (Seen.Count == 0) new Thread(Run) { IsBackground = true, Name = "milena.watchdog" }.UnsafeStart();
-            Seen.Add((new Turn(loop, 0), 0));
+            if (ObservedTurns.Count == 0) new Thread(WatchLoops) { IsBackground = true, Name = "milena.watchdog" }.UnsafeStart();
+            ObservedTurns.Add((new Turn(loop, 0), 0));
         }
 
         Resumed.Set();
@@ -32,7 +32,7 @@ internal static class LoopWatchdog
         if (wasPaused) Resumed.Set();
     }
 
-    private static void Run()
+    private static void WatchLoops()
     {
         while (true)
         {
@@ -51,11 +51,11 @@ internal static class LoopWatchdog
     private static bool CheckLoops()
     {
         var isBusy = false;
-        lock (Seen)
+        lock (ObservedTurns)
         {
-            for (var i = 0; i < Seen.Count; i++)
+            for (var i = 0; i < ObservedTurns.Count; i++)
             {
-                var previous = Seen[i];
+                var previous = ObservedTurns[i];
                 var turn = previous.Turn.Loop!.CurrentTurn;
                 var hasMoved = turn != previous.Turn;
                 var isStalled = turn.IsWork && !hasMoved;
@@ -68,7 +68,7 @@ internal static class LoopWatchdog
                 }
 
                 isBusy |= turn.IsWork || hasMoved;
-                Seen[i] = (turn, stalledChecks);
+                ObservedTurns[i] = (turn, stalledChecks);
             }
         }
 

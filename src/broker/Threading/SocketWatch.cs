@@ -25,14 +25,14 @@ internal sealed class SocketWatch : IThreadPoolWorkItem, IDisposable
     public void Dispose()
     {
         _unregister();
-        Notify(Epoll.Ended);
+        NotifyWaiters(Epoll.Ended);
     }
 
-    void IThreadPoolWorkItem.Execute() => Notify(Interlocked.Exchange(ref _events, 0));
+    void IThreadPoolWorkItem.Execute() => NotifyWaiters(Interlocked.Exchange(ref _events, 0));
 
-    internal void Add(uint events) => Interlocked.Or(ref _events, events);
+    internal void AddEvents(uint events) => Interlocked.Or(ref _events, events);
 
-    private void Notify(uint events)
+    private void NotifyWaiters(uint events)
     {
         if ((events & Epoll.Ended) != 0) _hasEnded = true;
         if ((events & (Epoll.Writable | Epoll.Ended)) != 0) _writable.Set();

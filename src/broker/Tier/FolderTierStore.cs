@@ -7,17 +7,17 @@ namespace Milena.Tier;
 /// <remarks>The root folder is never created, because an unmounted share would then look like an empty store.</remarks>
 public sealed class FolderTierStore(string root) : ITierStore
 {
-    private const string Unfinished = ".part";
+    private const string PartialUploadSuffix = ".part";
 
     private readonly string _root = Path.GetFullPath(root);
 
     public async Task PutAsync(string name, Stream content, CancellationToken cancellation)
     {
-        CheckRoot();
-        var path = PathOf(name);
+        ThrowIfRootIsMissing();
+        var path = GetObjectPath(name);
         var folder = Path.GetDirectoryName(path)!;
         Directory.CreateDirectory(folder);
-        var partialPath = $"{path}.{Guid.NewGuid():N}{Unfinished}";
+        var partialPath = $"{path}.{Guid.NewGuid():N}{PartialUploadSuffix}";
         try
         {
             await using (var file = new FileStream(partialPath, FileMode.CreateNew, FileAccess.Write, FileShare.None, bufferSize: 0))
@@ -39,7 +39,7 @@ public sealed class FolderTierStore(string root) : ITierStore
 
     public async Task<int> ReadAsync(string name, long position, Memory<byte> destination, CancellationToken cancellation)
     {
-        await using var file = Open(name);
+        await using var file = OpenObject(name);
         file.Position = position;
         return await file.ReadAtLeastAsync(destination, destination.Length, throwOnEndOfStream: false, cancellation).ConfigureAwait(false);
     }
@@ -66,17 +66,17 @@ public sealed class FolderTierStore(string root) : ITierStore
 
     private IReadOnlyList<StoredObject> ListObjects(string prefix)
     {
-        CheckRoot();
+        ThrowIfRootIsMissing();
         try
         {
-            var files = new DirectoryInfo(PathOf(prefix)).EnumerateFiles("*", SearchOption.AllDirectories);
+            var files = new DirectoryInfo(GetObjectPath(prefix)).EnumerateFiles("*", SearchOption.AllDirectories);
             return [.. files.Select(ToStoredObject)];
         }
         catch (DirectoryNotFoundException)
         {
             // Nothing is stored under this prefix yet. Directory.Exists is not used, because it also returns false for
             // a folder that is temporarily unreadable.
-            CheckRoot();
+            ThrowIfRootIsMissing();
             return [];
         }
     }
@@ -89,7 +89,7 @@ public sealed class FolderTierStore(string root) : ITierStore
 
     private void DeleteObject(string name)
     {
-        var path = PathOf(name);
+        var path = GetObjectPath(name);
         var folder = Path.GetDirectoryName(path)!;
         try
         {
@@ -97,7 +97,7 @@ public sealed class FolderTierStore(string root) : ITierStore
         }
         catch (DirectoryNotFoundException)
         {
-            CheckRoot();
+            ThrowIfRootIsMissing();
             return;
         }
 
@@ -117,24 +117,24 @@ public sealed class FolderTierStore(string root) : ITierStore
         catch (DirectoryNotFoundException)
         {
             // The folder's last two objects were deleted concurrently, and the other request removes the empty folders.
-            CheckRoot();
+            ThrowIfRootIsMissing();
         }
     }
 
-    private FileStream Open(string name)
+    private FileStream OpenObject(string name)
     {
         try
         {
-            return new FileStream(PathOf(name), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
+            return new FileStream(GetObjectPath(name), FileMode.Open, FileAccess.Read, FileShare.ReadWrite | FileShare.Delete, bufferSize: 0);
         }
         catch (DirectoryNotFoundException e)
         {
-            CheckRoot();
+            ThrowIfRootIsMissing();
             throw new FileNotFoundException($"There is no object {name} in {_root}.", e);
         }
     }
 
-    private void CheckRoot()
+    private void ThrowIfRootIsMissing()
     {
         if (!Directory.Exists(_root))
         {
@@ -142,5 +142,5 @@ public sealed class FolderTierStore(string root) : ITierStore
         }
     }
 
-    private string PathOf(string name) => Path.Combine(_root, name);
+    private string GetObjectPath(string name) => Path.Combine(_root, name);
 }

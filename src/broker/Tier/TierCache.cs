@@ -9,20 +9,20 @@ namespace Milena.Tier;
 /// <param name="capacity">In bytes.</param>
 public sealed class TierCache(long capacity, TimeProvider time, ILogger logger) : IDisposable
 {
-    private const int MaxReads = 16;
+    private const int MaxConcurrentReads = 16;
 
     /// <summary>How many failed keys are remembered as already logged. At this number, all are forgotten.</summary>
-    private const int MaxReported = 1000;
+    private const int MaxLoggedFailures = 1000;
 
     /// <summary>After an error, the same key is not read again before this pause has passed.</summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<string, LinkedListNode<Entry>> _entries = [];
-    private readonly LinkedList<Entry> _byUse = new();
-    private readonly Dictionary<string, Task> _reading = [];
-    private readonly HashSet<string> _reported = [];
-    private readonly SemaphoreSlim _reads = new(MaxReads);
+    private readonly LinkedList<Entry> _entriesByRecentUse = new();
+    private readonly Dictionary<string, Task> _pendingReads = [];
+    private readonly HashSet<string> _keysWithLoggedFailure = [];
+    private readonly SemaphoreSlim _readSlots = new(MaxConcurrentReads);
     private readonly CancellationTokenSource _stopped = new();
     private long _size;
 
@@ -42,14 +42,14 @@ public sealed class TierCache(long capacity, TimeProvider time, ILogger logger) 
         {
             if (_entries.TryGetValue(key, out var node))
             {
-                _byUse.Remove(node);
-                _byUse.AddFirst(node);
+                _entriesByRecentUse.Remove(node);
+                _entriesByRecentUse.AddFirst(node);
                 return (T)node.Value.Value;
             }
 
-            if (!_stopped.IsCancellationRequested && !_reading.ContainsKey(key))
+            if (!_stopped.IsCancellationRequested && !_pendingReads.ContainsKey(key))
             {
-                _reading[key] = Task.Run(() => ReadAsync(key, read, done));
+                _pendingReads[key] = Task.Run(() => ReadIntoCacheAsync(key, read, done));
             }
 
             return null;
@@ -61,27 +61,27 @@ public sealed class TierCache(long capacity, TimeProvider time, ILogger logger) 
     {
         lock (_gate)
         {
-            return _entries.ContainsKey(key) || _reading.ContainsKey(key);
+            return _entries.ContainsKey(key) || _pendingReads.ContainsKey(key);
         }
     }
 
     /// <summary>Cancels the running reads.</summary>
     public void Dispose() => _stopped.Cancel();
 
-    private async Task ReadAsync<T>(string key, Func<CancellationToken, Task<(T Value, long Size)>> read, Action<bool> done)
+    private async Task ReadIntoCacheAsync<T>(string key, Func<CancellationToken, Task<(T Value, long Size)>> read, Action<bool> done)
         where T : class
     {
         try
         {
-            await _reads.WaitAsync(_stopped.Token).ConfigureAwait(false);
+            await _readSlots.WaitAsync(_stopped.Token).ConfigureAwait(false);
             try
             {
                 var (value, size) = await read(_stopped.Token).ConfigureAwait(false);
-                Add(new Entry(key, value, size));
+                AddAndEvict(new Entry(key, value, size));
             }
             finally
             {
-                _reads.Release();
+                _readSlots.Release();
             }
 
             done(true);
@@ -93,47 +93,47 @@ public sealed class TierCache(long capacity, TimeProvider time, ILogger logger) 
         catch (Exception e)
         {
             // A store can fail with any exception. The readers will request the value again.
-            if (e is not TierStoreException && IsNew(key))
+            if (e is not TierStoreException && TryMarkFailureLogged(key))
             {
                 TierEvents.NotRead(logger, key, e);
             }
 
             done(false);
-            await Task.Delay(Pause, time, _stopped.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(RetryDelay, time, _stopped.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             lock (_gate)
             {
-                _reading.Remove(key);
+                _pendingReads.Remove(key);
             }
         }
     }
 
     /// <summary>Whether this key's failure is not logged yet. A damaged object is requested every second, and should be logged only once.</summary>
-    private bool IsNew(string key)
+    private bool TryMarkFailureLogged(string key)
     {
         lock (_gate)
         {
-            if (_reported.Count == MaxReported)
+            if (_keysWithLoggedFailure.Count == MaxLoggedFailures)
             {
-                _reported.Clear();
+                _keysWithLoggedFailure.Clear();
             }
 
-            return _reported.Add(key);
+            return _keysWithLoggedFailure.Add(key);
         }
     }
 
-    private void Add(Entry entry)
+    private void AddAndEvict(Entry entry)
     {
         lock (_gate)
         {
-            _reading.Remove(entry.Key);
-            _reported.Remove(entry.Key);
-            _entries[entry.Key] = _byUse.AddFirst(entry);
+            _pendingReads.Remove(entry.Key);
+            _keysWithLoggedFailure.Remove(entry.Key);
+            _entries[entry.Key] = _entriesByRecentUse.AddFirst(entry);
             _size += entry.Size;
             // Always keep the newest entry, however large, because its reader is about to use it.
-            while (_size > capacity && _byUse.Count > 1)
+            while (_size > capacity && _entriesByRecentUse.Count > 1)
             {
-                var oldest = _byUse.Last!.Value;
-                _byUse.RemoveLast();
+                var oldest = _entriesByRecentUse.Last!.Value;
+                _entriesByRecentUse.RemoveLast();
                 _entries.Remove(oldest.Key);
                 _size -= oldest.Size;
             }

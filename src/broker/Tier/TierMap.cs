@@ -18,16 +18,16 @@ public sealed class TierMap
     private readonly TierPart[] _parts;
 
     /// <summary>For each part, the first offset of the gapless run of parts that contains it.</summary>
-    private readonly long[] _runs;
+    private readonly long[] _runStartOffsets;
 
     private TierMap(TierPart[] parts)
     {
         _parts = parts;
-        _runs = new long[parts.Length];
+        _runStartOffsets = new long[parts.Length];
         for (var i = 0; i < parts.Length; i++)
         {
             var continuesRun = i > 0 && parts[i - 1].To == parts[i].From;
-            _runs[i] = continuesRun ? _runs[i - 1] : parts[i].From;
+            _runStartOffsets[i] = continuesRun ? _runStartOffsets[i - 1] : parts[i].From;
         }
     }
 
@@ -49,7 +49,7 @@ public sealed class TierMap
             var from = FindFirstUndeletedOffset(tierObject, starts);
             if (from < tierObject.End)
             {
-                Overlay(parts, new TierPart(from, tierObject.End, tierObject));
+                OverlayPart(parts, new TierPart(from, tierObject.End, tierObject));
             }
         }
 
@@ -59,7 +59,7 @@ public sealed class TierMap
     public TierMap With(TierObject added)
     {
         var parts = _parts.ToList();
-        Overlay(parts, new TierPart(added.Start, added.End, added));
+        OverlayPart(parts, new TierPart(added.Start, added.End, added));
         return new TierMap([.. parts]);
     }
 
@@ -70,7 +70,7 @@ public sealed class TierMap
     /// <summary>The part that holds an offset; null if there is none.</summary>
     public TierPart? Find(long offset)
     {
-        var index = FirstEndingAfter(_parts, offset);
+        var index = FindFirstPartEndingAfter(_parts, offset);
         var holdsOffset = index < _parts.Length && _parts[index].From <= offset;
         return holdsOffset ? _parts[index] : null;
     }
@@ -78,9 +78,9 @@ public sealed class TierMap
     /// <summary>The lowest offset from which the store has all records up to <paramref name="localStart"/>, the start of the local log.</summary>
     public long StartBelow(long localStart)
     {
-        var index = FirstEndingAfter(_parts, localStart - 1);
+        var index = FindFirstPartEndingAfter(_parts, localStart - 1);
         var reachesLocalLog = index < _parts.Length && _parts[index].From < localStart;
-        return reachesLocalLog ? _runs[index] : localStart;
+        return reachesLocalLog ? _runStartOffsets[index] : localStart;
     }
 
     private static long FindFirstUndeletedOffset(TierObject tierObject, IReadOnlyList<TierStart> starts)
@@ -98,9 +98,9 @@ public sealed class TierMap
     }
 
     /// <summary>Adds a part, which replaces the overlapping ranges of the existing parts.</summary>
-    private static void Overlay(List<TierPart> parts, TierPart added)
+    private static void OverlayPart(List<TierPart> parts, TierPart added)
     {
-        var overlapStart = FirstEndingAfter(parts, added.From);
+        var overlapStart = FindFirstPartEndingAfter(parts, added.From);
         var overlapEnd = overlapStart;
 
         // At most three: the head of the first overlapped part, the new part, and the tail of the last overlapped one.
@@ -124,7 +124,7 @@ public sealed class TierMap
     }
 
     /// <summary>The index of the first part whose end is above an offset.</summary>
-    private static int FirstEndingAfter(IReadOnlyList<TierPart> parts, long offset)
+    private static int FindFirstPartEndingAfter(IReadOnlyList<TierPart> parts, long offset)
     {
         int low = 0, high = parts.Count;
         while (low < high)

@@ -16,29 +16,29 @@ public sealed class TierTraffic(TierTraffic? sum = null)
     public Count ReadBytes { get; } = new();
     public Count FailedReads { get; } = new();
 
-    internal void Copied(long bytes)
+    internal void RecordCopy(long bytes)
     {
         Copies.Add(1);
         CopiedBytes.Add(bytes);
-        sum?.Copied(bytes);
+        sum?.RecordCopy(bytes);
     }
 
-    internal void CopyFailed()
+    internal void RecordFailedCopy()
     {
         FailedCopies.Add(1);
-        sum?.CopyFailed();
+        sum?.RecordFailedCopy();
     }
 
-    internal void Read(long bytes)
+    internal void RecordRead(long bytes)
     {
         Reads.Add(1);
         ReadBytes.Add(bytes);
-        sum?.Read(bytes);
+        sum?.RecordRead(bytes);
     }
 
-    internal void ReadFailed()
+    internal void RecordFailedRead()
     {
         FailedReads.Add(1);
-        sum?.ReadFailed();
+        sum?.RecordFailedRead();
     }
 }

@@ -51,19 +51,19 @@ public sealed partial class TieredPartition
     private TierRecords? ReadFromObject(
         TierObject tierObject, long offset, long endOffset, int maxBytes, bool atLeastOneBatch)
     {
-        if (FindIndex(tierObject) is not { } index)
+        if (GetOrRequestIndex(tierObject) is not { } index)
         {
             return NoRecordsYet;
         }
 
         for (var i = index.Find(offset); i < index.Chunks.Count && index.Chunks[i].FirstOffset < endOffset; i++)
         {
-            if (FindChunks(tierObject, index, i, count: 1) is not { } chunk)
+            if (GetOrRequestChunks(tierObject, index, i, count: 1) is not { } chunk)
             {
                 return NoRecordsYet;
             }
 
-            if (Cut(chunk, offset, endOffset, maxBytes, atLeastOneBatch, out var nextOffset) is not { } records)
+            if (SliceBatches(chunk, offset, endOffset, maxBytes, atLeastOneBatch, out var nextOffset) is not { } records)
             {
                 continue;
             }
@@ -73,7 +73,7 @@ public sealed partial class TieredPartition
                 return NoRecordsYet;
             }
 
-            ReadAhead(tierObject, index, i);
+            PrefetchChunks(tierObject, index, i);
             var aborted = index.Aborted.Where(
                 transaction => transaction.FirstOffset < nextOffset && transaction.LastOffset >= offset);
             return new TierRecords(records, [.. aborted], IsBehind: false);
@@ -93,7 +93,7 @@ public sealed partial class TieredPartition
             foreach (var chunk in index.Chunks.Where(chunk => chunk.Timestamp >= timestampMs))
             {
                 var bytes = await ReadChunkAsync(part.Object.RecordsName(_folder), chunk, cancellation).ConfigureAwait(false);
-                var found = FindIn(bytes, part.From, timestampMs);
+                var found = FindTimestampInBatches(bytes, part.From, timestampMs);
                 if (found.IsFound && found.Offset < Math.Min(part.To, localStart))
                 {
                     return found;
@@ -116,7 +116,7 @@ public sealed partial class TieredPartition
         return map.Parts.Where(part => part.From >= start && part.From < localStart);
     }
 
-    private static TimestampOffset FindIn(ReadOnlySpan<byte> batches, long fromOffset, long timestampMs)
+    private static TimestampOffset FindTimestampInBatches(ReadOnlySpan<byte> batches, long fromOffset, long timestampMs)
     {
         while (RecordBatchHeader.TryRead(batches, out var header) == ErrorCode.None)
         {
@@ -136,7 +136,7 @@ public sealed partial class TieredPartition
     }
 
     /// <returns>Null if all batches are before the offset or after the end; empty if the first batch does not fit.</returns>
-    private static ReadOnlyMemory<byte>? Cut(byte[] chunk, long offset, long endOffset, int maxBytes, bool atLeastOneBatch, out long nextOffset)
+    private static ReadOnlyMemory<byte>? SliceBatches(byte[] chunk, long offset, long endOffset, int maxBytes, bool atLeastOneBatch, out long nextOffset)
     {
         var startPosition = -1;
         var endPosition = 0;
@@ -170,9 +170,9 @@ public sealed partial class TieredPartition
     }
 
     /// <returns>Null if the index is not cached yet.</returns>
-    private TierIndex? FindIndex(TierObject tierObject)
+    private TierIndex? GetOrRequestIndex(TierObject tierObject)
     {
-        return _context.Cache.Find(tierObject.IndexName(_folder), LoadIndexAsync, OnRead);
+        return _context.Cache.Find(tierObject.IndexName(_folder), LoadIndexAsync, OnCacheReadCompleted);
 
         async Task<(TierIndex Value, long Size)> LoadIndexAsync(CancellationToken cancellation)
         {
@@ -185,34 +185,34 @@ public sealed partial class TieredPartition
     /// Prefetches the next chunk, because most readers continue. A reader that has also read the previous chunk gets several by one request,
     /// because a request takes a store longer than the transfer of a chunk.
     /// </summary>
-    private void ReadAhead(TierObject tierObject, TierIndex index, int chunkIndex)
+    private void PrefetchChunks(TierObject tierObject, TierIndex index, int chunkIndex)
     {
-        var isSequentialRead = chunkIndex > 0 && _context.Cache.IsKnown(ChunkKey(tierObject, chunkIndex - 1));
+        var isSequentialRead = chunkIndex > 0 && _context.Cache.IsKnown(GetChunkCacheKey(tierObject, chunkIndex - 1));
         var count = isSequentialRead ? ChunksAhead : 1;
         var firstMissing = chunkIndex + 1;
-        while (firstMissing <= chunkIndex + count && _context.Cache.IsKnown(ChunkKey(tierObject, firstMissing)))
+        while (firstMissing <= chunkIndex + count && _context.Cache.IsKnown(GetChunkCacheKey(tierObject, firstMissing)))
         {
             firstMissing++;
         }
 
         if (firstMissing <= chunkIndex + count && firstMissing < index.Chunks.Count)
         {
-            FindChunks(tierObject, index, firstMissing, Math.Min(count, index.Chunks.Count - firstMissing));
+            GetOrRequestChunks(tierObject, index, firstMissing, Math.Min(count, index.Chunks.Count - firstMissing));
         }
     }
 
-    private string ChunkKey(TierObject tierObject, int chunkIndex) => $"{tierObject.RecordsName(_folder)}:{chunkIndex}";
+    private string GetChunkCacheKey(TierObject tierObject, int chunkIndex) => $"{tierObject.RecordsName(_folder)}:{chunkIndex}";
 
     /// <summary>Reads the missing ones of consecutive chunks by one request. Each is checked alone, so a damaged chunk hides no other.</summary>
     /// <returns>The first chunk; null if it is not cached yet.</returns>
-    private byte[]? FindChunks(TierObject tierObject, TierIndex index, int firstIndex, int count)
+    private byte[]? GetOrRequestChunks(TierObject tierObject, TierIndex index, int firstIndex, int count)
     {
         var name = tierObject.RecordsName(_folder);
         var first = index.Chunks[firstIndex];
         var last = index.Chunks[firstIndex + count - 1];
         var totalLength = last.Position + last.Length - first.Position;
         var sharedFetch = new Lazy<Task<byte[]>>(
-            () => FetchAsync(name, first.Position, totalLength, _context.Cache.Stopped));
+            () => FetchWithinQuotaAsync(name, first.Position, totalLength, _context.Cache.Stopped));
         var firstChunkBytes = GetOrRequestChunk(firstIndex);
         for (var i = firstIndex + 1; i < firstIndex + count; i++)
         {
@@ -221,7 +221,7 @@ public sealed partial class TieredPartition
 
         return firstChunkBytes;
 
-        byte[]? GetOrRequestChunk(int chunkIndex) => _context.Cache.Find(ChunkKey(tierObject, chunkIndex), _ => ExtractChunkAsync(index.Chunks[chunkIndex]), OnRead);
+        byte[]? GetOrRequestChunk(int chunkIndex) => _context.Cache.Find(GetChunkCacheKey(tierObject, chunkIndex), _ => ExtractChunkAsync(index.Chunks[chunkIndex]), OnCacheReadCompleted);
 
         async Task<(byte[], long)> ExtractChunkAsync(TierChunk chunk)
         {
@@ -229,7 +229,7 @@ public sealed partial class TieredPartition
             try
             {
                 var start = Math.Min(chunk.Position - first.Position, bytes.Length);
-                var chunkBytes = Checked(name, chunk, bytes.AsSpan(start));
+                var chunkBytes = VerifyChunk(name, chunk, bytes.AsSpan(start));
 
                 // Cache a copy, because a slice would keep all fetched chunks in memory.
                 var cachedBytes = count == 1 ? bytes : chunkBytes.ToArray();
@@ -237,17 +237,17 @@ public sealed partial class TieredPartition
             }
             catch (InvalidDataException)
             {
-                _traffic.ReadFailed();
+                _traffic.RecordFailedRead();
                 throw;
             }
         }
     }
 
-    private void OnRead(bool isCached)
+    private void OnCacheReadCompleted(bool isCached)
     {
         if (isCached)
         {
-            _woken();
+            _onRecordsAvailable();
         }
         else
         {
@@ -256,7 +256,7 @@ public sealed partial class TieredPartition
     }
 
     /// <summary>Reads for a consumer, within the read quota.</summary>
-    private async Task<byte[]> FetchAsync(string name, int position, int length, CancellationToken cancellation)
+    private async Task<byte[]> FetchWithinQuotaAsync(string name, int position, int length, CancellationToken cancellation)
     {
         while (_context.ReadLimit?.Pause is { } pause && pause > TimeSpan.Zero)
         {
@@ -266,19 +266,19 @@ public sealed partial class TieredPartition
         _context.ReadLimit?.Record(length);
         try
         {
-            var bytes = await ReadAsync(name, position, length, cancellation).ConfigureAwait(false);
-            _traffic.Read(bytes.Length);
+            var bytes = await ReadRangeAsync(name, position, length, cancellation).ConfigureAwait(false);
+            _traffic.RecordRead(bytes.Length);
             return bytes;
         }
         catch
         {
-            _traffic.ReadFailed();
+            _traffic.RecordFailedRead();
             throw;
         }
     }
 
     /// <returns>Fewer bytes if the object ends early.</returns>
-    private async Task<byte[]> ReadAsync(string name, int position, int length, CancellationToken cancellation)
+    private async Task<byte[]> ReadRangeAsync(string name, int position, int length, CancellationToken cancellation)
     {
         var bytes = GC.AllocateUninitializedArray<byte>(length);
         var bytesRead = await _context.Store.ReadAsync(name, position, bytes, cancellation).ConfigureAwait(false);
@@ -288,14 +288,14 @@ public sealed partial class TieredPartition
     /// <exception cref="InvalidDataException">The chunk is damaged.</exception>
     private async Task<byte[]> ReadChunkAsync(string name, TierChunk chunk, CancellationToken cancellation)
     {
-        var bytes = await ReadAsync(name, chunk.Position, chunk.Length, cancellation).ConfigureAwait(false);
-        Checked(name, chunk, bytes);
+        var bytes = await ReadRangeAsync(name, chunk.Position, chunk.Length, cancellation).ConfigureAwait(false);
+        VerifyChunk(name, chunk, bytes);
         return bytes;
     }
 
     /// <param name="bytes">From the chunk's position on.</param>
     /// <exception cref="InvalidDataException">The chunk is damaged.</exception>
-    private static ReadOnlySpan<byte> Checked(string name, TierChunk chunk, ReadOnlySpan<byte> bytes)
+    private static ReadOnlySpan<byte> VerifyChunk(string name, TierChunk chunk, ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length < chunk.Length || Crc32C.Compute(bytes[..chunk.Length]) != chunk.Crc)
         {

@@ -11,13 +11,13 @@ public sealed partial class TieredPartition
 {
     private readonly TierContext _context;
     private readonly string _folder;
-    private readonly Action _woken;
+    private readonly Action _onRecordsAvailable;
     private readonly TierTraffic _traffic;
-    private readonly List<string> _toDelete = [];
+    private readonly List<string> _namesToDelete = [];
 
     /// <summary>Stored names that are not in the map: leftovers of an interrupted leader, and objects that later objects cover.</summary>
-    private readonly List<string> _others;
-    private readonly TierStart[] _starts;
+    private readonly List<string> _unmappedNames;
+    private readonly TierStart[] _startMarks;
     private TierMap _map;
     private long _copiedTo;
     private volatile bool _isStale;
@@ -27,18 +27,18 @@ public sealed partial class TieredPartition
         _context = context;
         _folder = folder;
         LeaderEpoch = leaderEpoch;
-        _woken = woken;
+        _onRecordsAvailable = woken;
         _traffic = context.TrafficOf(topic);
 
-        _starts = [.. TierStart.In(folder, stored)];
-        var supersededMarks = _starts.Where(start => _starts.Any(other => other != start && other.Covers(start)));
-        _toDelete.AddRange(supersededMarks.Select(start => start.Name(folder)));
+        _startMarks = [.. TierStart.In(folder, stored)];
+        var supersededMarks = _startMarks.Where(start => _startMarks.Any(other => other != start && other.Covers(start)));
+        _namesToDelete.AddRange(supersededMarks.Select(start => start.Name(folder)));
 
-        _map = TierMap.Of(TierObject.In(folder, stored), _starts);
+        _map = TierMap.Of(TierObject.In(folder, stored), _startMarks);
         var mappedNames = _map.Parts
             .SelectMany(part => new[] { part.Object.RecordsName(folder), part.Object.IndexName(folder) })
             .ToHashSet();
-        _others = [.. stored.Select(storedObject => storedObject.Name).Where(name => !mappedNames.Contains(name))];
+        _unmappedNames = [.. stored.Select(storedObject => storedObject.Name).Where(name => !mappedNames.Contains(name))];
     }
 
     public int LeaderEpoch { get; }
@@ -87,7 +87,7 @@ public sealed partial class TieredPartition
         context.Store.PutAsync(start.Name(TierObject.FolderOf(topicId, partition)), new MemoryStream([0], writable: false), cancellation);
 
     /// <summary>Whether the store had this mark, or one that covers it, when it was listed.</summary>
-    public bool Knows(TierStart start) => start.Offset == 0 || Array.Exists(_starts, known => known.Covers(start));
+    public bool Knows(TierStart start) => start.Offset == 0 || Array.Exists(_startMarks, known => known.Covers(start));
 
     /// <summary>Sets <see cref="IsStale"/>. Retention then deletes no local segment, because the next list may miss its copy.</summary>
     public void MarkStale() => _isStale = true;
@@ -146,15 +146,15 @@ public sealed partial class TieredPartition
             }
 
             tierObject = new TierObject(start, end, LeaderEpoch, lastEpoch, timestamp, slice.Length);
-            await CopyAsync(tierObject, slice, index, cancellation).ConfigureAwait(false);
+            await UploadAndVerifyAsync(tierObject, slice, index, cancellation).ConfigureAwait(false);
         }
         catch
         {
-            _traffic.CopyFailed();
+            _traffic.RecordFailedCopy();
             throw;
         }
 
-        _traffic.Copied(slice.Length);
+        _traffic.RecordCopy(slice.Length);
         Volatile.Write(ref _map, Map.With(tierObject));
         Volatile.Write(ref _copiedTo, end);
         TierEvents.Copied(_context.Logger, log.TopicPartition, start, end);
@@ -169,10 +169,10 @@ public sealed partial class TieredPartition
         ExpireMappedObjects(log, settings, nowMs);
         ExpireUnmappedObjects(log, settings, nowMs);
 
-        while (_toDelete.Count > 0)
+        while (_namesToDelete.Count > 0)
         {
-            await _context.Store.DeleteAsync(_toDelete[0], cancellation).ConfigureAwait(false);
-            _toDelete.RemoveAt(0);
+            await _context.Store.DeleteAsync(_namesToDelete[0], cancellation).ConfigureAwait(false);
+            _namesToDelete.RemoveAt(0);
         }
     }
 
@@ -205,7 +205,7 @@ public sealed partial class TieredPartition
             Volatile.Write(ref _map, Map.Without(part));
             if (!Map.Has(part.Object))
             {
-                _toDelete.AddRange([part.Object.IndexName(_folder), part.Object.RecordsName(_folder)]);
+                _namesToDelete.AddRange([part.Object.IndexName(_folder), part.Object.RecordsName(_folder)]);
             }
 
             TierEvents.Expired(_context.Logger, log.TopicPartition, part.From, part.To);
@@ -222,9 +222,9 @@ public sealed partial class TieredPartition
             startOffset = Math.Min(startOffset, firstPart.From);
         }
 
-        var obsoleteNames = _others.Where(IsObsolete).ToList();
-        _toDelete.AddRange(obsoleteNames);
-        _others.RemoveAll(obsoleteNames.Contains);
+        var obsoleteNames = _unmappedNames.Where(IsObsolete).ToList();
+        _namesToDelete.AddRange(obsoleteNames);
+        _unmappedNames.RemoveAll(obsoleteNames.Contains);
 
         bool IsObsolete(string name)
         {
@@ -247,9 +247,9 @@ public sealed partial class TieredPartition
     /// the same reason nothing is deleted here: the store could carry out the deletion late. An index proves that the records were read back before
     /// it was written, and all attempts write the same bytes.
     /// </remarks>
-    private async Task CopyAsync(TierObject tierObject, LogSlice slice, TierIndex index, CancellationToken cancellation)
+    private async Task UploadAndVerifyAsync(TierObject tierObject, LogSlice slice, TierIndex index, CancellationToken cancellation)
     {
-        var hasIntactRecords = await IsWholeAsync(VerifyRecordsAsync).ConfigureAwait(false);
+        var hasIntactRecords = await IsStoredIntactAsync(VerifyRecordsAsync).ConfigureAwait(false);
         if (!hasIntactRecords)
         {
             _context.CopyLimit?.Record(slice.Length);
@@ -257,7 +257,7 @@ public sealed partial class TieredPartition
             await VerifyRecordsAsync().ConfigureAwait(false);
         }
 
-        var hasIntactIndex = await IsWholeAsync(() => ReadIndexAsync(tierObject, cancellation)).ConfigureAwait(false);
+        var hasIntactIndex = await IsStoredIntactAsync(() => ReadIndexAsync(tierObject, cancellation)).ConfigureAwait(false);
         if (!hasIntactIndex)
         {
             await _context.Store.PutAsync(tierObject.IndexName(_folder), new MemoryStream(index.Write(), writable: false), cancellation)
@@ -274,7 +274,7 @@ public sealed partial class TieredPartition
         }
     }
 
-    private static async Task<bool> IsWholeAsync(Func<Task> read)
+    private static async Task<bool> IsStoredIntactAsync(Func<Task> read)
     {
         try
         {

@@ -14,13 +14,13 @@ namespace Milena.Tier;
 public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan timeout, TimeProvider time, ILogger logger) : ITierStore
 {
     /// <summary>A prefix without objects, which is listed to check the store.</summary>
-    private const string Nothing = "milena-check/";
+    private const string HealthCheckPrefix = "milena-check/";
 
     /// <summary>A failure is forgotten after this time, if that kind of request is not repeated.</summary>
-    private static readonly TimeSpan Memory = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan FailureRetention = TimeSpan.FromMinutes(1);
 
     /// <summary>Limits the warnings, because a store that fails every other request would fill the log.</summary>
-    private static readonly TimeSpan BetweenWarnings = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan MinWarningInterval = TimeSpan.FromMinutes(1);
 
     private readonly Lock _gate = new();
 
@@ -67,7 +67,7 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan t
     public async Task PutAsync(string name, Stream content, CancellationToken cancellation)
     {
         PacedStream? pacedContent = null;
-        await RequestAsync(Request.Write, UploadAsync, HasContentFailed, cancellation).ConfigureAwait(false);
+        await RunRequestAsync(Request.Write, UploadAsync, HasContentFailed, cancellation).ConfigureAwait(false);
 
         async Task<bool> UploadAsync(CancellationTokenSource deadline)
         {
@@ -80,7 +80,7 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan t
     }
 
     public Task<int> ReadAsync(string name, long position, Memory<byte> destination, CancellationToken cancellation) =>
-        RequestAsync(
+        RunRequestAsync(
             Request.Read, deadline => store.ReadAsync(name, position, destination, deadline.Token), hasContentFailed: null, cancellation);
 
     public Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, CancellationToken cancellation) =>
@@ -88,7 +88,7 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan t
 
     public Task<IReadOnlyList<StoredObject>> ListAsync(string prefix, Action responded, CancellationToken cancellation)
     {
-        return RequestAsync(Request.List, ListPagesAsync, hasContentFailed: null, cancellation);
+        return RunRequestAsync(Request.List, ListPagesAsync, hasContentFailed: null, cancellation);
 
         Task<IReadOnlyList<StoredObject>> ListPagesAsync(CancellationTokenSource deadline) =>
             store.ListAsync(prefix, () => OnPageReceived(deadline), deadline.Token);
@@ -102,7 +102,7 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan t
 
     public async Task DeleteAsync(string name, CancellationToken cancellation)
     {
-        await RequestAsync(Request.Delete, DeleteObjectAsync, hasContentFailed: null, cancellation).ConfigureAwait(false);
+        await RunRequestAsync(Request.Delete, DeleteObjectAsync, hasContentFailed: null, cancellation).ConfigureAwait(false);
 
         async Task<bool> DeleteObjectAsync(CancellationTokenSource deadline)
         {
@@ -116,11 +116,11 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan t
     public async Task CheckAsync(CancellationToken cancellation)
     {
         // A successful check clears no other kind of failure, because a store may respond to this request and fail all others.
-        await RequestAsync(Request.Check, deadline => store.ListAsync(Nothing, deadline.Token), hasContentFailed: null, cancellation)
+        await RunRequestAsync(Request.Check, deadline => store.ListAsync(HealthCheckPrefix, deadline.Token), hasContentFailed: null, cancellation)
             .ConfigureAwait(false);
         lock (_gate)
         {
-            var expiredFailures = _failures.Where(failure => time.GetElapsedTime(failure.Value) > Memory).ToList();
+            var expiredFailures = _failures.Where(failure => time.GetElapsedTime(failure.Value) > FailureRetention).ToList();
             foreach (var (request, _) in expiredFailures)
             {
                 _failures.Remove(request);
@@ -141,7 +141,7 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan t
     public void Dispose() => store.Dispose();
 
     /// <param name="hasContentFailed">For an upload: whether its content caused the error, and not the store.</param>
-    private async Task<T> RequestAsync<T>(
+    private async Task<T> RunRequestAsync<T>(
         Request request,
         Func<CancellationTokenSource, Task<T>> send,
         Func<bool>? hasContentFailed,
@@ -153,34 +153,34 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan t
         {
             if (!cancellation.IsCancellationRequested)
             {
-                Failed(request, TooLate());
+                RecordFailure(request, DescribeTimeout());
             }
         }).ConfigureAwait(false);
         deadline.CancelAfter(timeout);
         try
         {
             var result = await send(deadline).ConfigureAwait(false);
-            Worked(request);
+            RecordSuccess(request);
             return result;
         }
         catch (FileNotFoundException) when (request == Request.Read)
         {
-            Worked(request);
+            RecordSuccess(request);
             throw;
         }
         catch (Exception e) when (!cancellation.IsCancellationRequested && IsErrorOfStore())
         {
-            var reason = deadline.IsCancellationRequested ? TooLate() : e.Message.TrimEnd('.');
-            Failed(request, reason);
+            var reason = deadline.IsCancellationRequested ? DescribeTimeout() : e.Message.TrimEnd('.');
+            RecordFailure(request, reason);
             throw new TierStoreException(reason, e);
         }
 
         bool IsErrorOfStore() => hasContentFailed is null || !hasContentFailed();
     }
 
-    private string TooLate() => $"it has not responded within {timeout.TotalSeconds} s";
+    private string DescribeTimeout() => $"it has not responded within {timeout.TotalSeconds} s";
 
-    private void Worked(Request request)
+    private void RecordSuccess(Request request)
     {
         if (_failure is not null)
         {
@@ -191,9 +191,9 @@ public sealed class WatchedTierStore(ITierStore store, Action failed, TimeSpan t
         }
     }
 
-    private bool CanWarnAgain() => _warnedAt is null || time.GetElapsedTime(_warnedAt.Value) > BetweenWarnings;
+    private bool CanWarnAgain() => _warnedAt is null || time.GetElapsedTime(_warnedAt.Value) > MinWarningInterval;
 
-    private void Failed(Request request, string reason)
+    private void RecordFailure(Request request, string reason)
     {
         lock (_gate)
         {

@@ -13,7 +13,7 @@ public sealed class FetchCompressedHandler(FetchHandler fetches) : ApiHandler<Fe
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, FetchCompressedRequest request)
     {
-        if (Read(request) is not { } fetch || RequestQuotas.IsOfFollower(fetch))
+        if (DecodeFetchRequest(request) is not { } fetch || RequestQuotas.IsFromFollower(fetch))
         {
             return new FetchCompressedResponse { ErrorCode = ErrorCode.InvalidRequest };
         }
@@ -27,10 +27,10 @@ public sealed class FetchCompressedHandler(FetchHandler fetches) : ApiHandler<Fe
         };
         using var response = (FetchResponse)(await fetches.HandleAsync(fetchContext, (IRequestMessage)fetch))!;
         context.CloseReason = fetchContext.CloseReason;
-        return Compress(response, request.FetchVersion);
+        return CompressResponse(response, request.FetchVersion);
     }
 
-    private FetchRequest? Read(FetchCompressedRequest request)
+    private FetchRequest? DecodeFetchRequest(FetchCompressedRequest request)
     {
         var reader = new ProtocolReader(request.Fetch);
         var version = request.FetchVersion;
@@ -42,7 +42,7 @@ public sealed class FetchCompressedHandler(FetchHandler fetches) : ApiHandler<Fe
         return FetchRequest.TryRead(ref reader, version, out var fetch) ? fetch : null;
     }
 
-    private static FetchCompressedResponse Compress(FetchResponse response, short version)
+    private static FetchCompressedResponse CompressResponse(FetchResponse response, short version)
     {
         using var uncompressed = new MessageBuffer();
         var writer = new ProtocolWriter(uncompressed);

@@ -38,7 +38,7 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
             broker.Replicas.RecordFetchFrom(follower!.BrokerId);
         }
 
-        var limits = LimitsOf(context, request, follower, plan);
+        var limits = CreateLimits(context, request, follower, plan);
         var scope = CreateScope(plan, limits);
         var hasPartitions = plan.Ready is not null || plan.Partitions.Count > 0;
         var maxWait = hasPartitions ? TimeSpan.FromMilliseconds(request.MaxWaitMs) : TimeSpan.Zero;
@@ -47,12 +47,12 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         var result = ReadIfDue(plan, ApplyQuota(limits), scope, firstAttempt, out _);
         if (result is null)
         {
-            return WaitAsync(plan, limits, scope, maxWait);
+            return WaitForRecordsAsync(plan, limits, scope, maxWait);
         }
 
         using (scope)
         {
-            return ResponseTo(Respond(plan, limits, result));
+            return ResponseTo(BuildResponse(plan, limits, result));
         }
     }
 
@@ -74,7 +74,7 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         broker.Image.Brokers.TryGetValue(follower.BrokerId, out var registration) && registration.Epoch == follower.BrokerEpoch
         && context.WouldAllow(Operation.ClusterAction, Resource.Cluster);
 
-    private FetchLimits LimitsOf(RequestContext context, FetchRequest request, FetchingFollower? follower, in FetchPlan plan)
+    private FetchLimits CreateLimits(RequestContext context, FetchRequest request, FetchingFollower? follower, in FetchPlan plan)
     {
         var maxBytes = Math.Min(request.MaxBytes, broker.Settings.GetInt("fetch.max.bytes"));
         var anyReplica = context.ApiVersion >= AnyReplicaVersion;
@@ -116,7 +116,7 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
 
         var mayWaitWithRecords = limits.MinBytes > 1 || plan.Ready is { Gathering.WouldPause: true };
         var result = _reader.Read(scope.Partitions, limits with { OnlyMeasures = mayWaitWithRecords }, attempt.IsFirst);
-        wait = NextWait(plan, limits, result, attempt);
+        wait = ComputeNextWait(plan, limits, result, attempt);
         if (wait.IsOver && result.HasUnreadRecords)
         {
             result.Dispose();
@@ -124,7 +124,7 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
             if (result.Bytes == 0)
             {
                 // The offsets may be a gap that compaction has left. An empty response would make the client ask again at once.
-                wait = NextWait(plan, limits, result, attempt);
+                wait = ComputeNextWait(plan, limits, result, attempt);
             }
         }
 
@@ -147,7 +147,7 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         return hasEnoughBytes || cannotGrow || isUrgent;
     }
 
-    private static Wait NextWait(in FetchPlan plan, in FetchLimits limits, FetchReadResult result, Attempt attempt)
+    private static Wait ComputeNextWait(in FetchPlan plan, in FetchLimits limits, FetchReadResult result, Attempt attempt)
     {
         var waitTime = attempt.Remaining;
         var endsOnChange = true;
@@ -172,7 +172,7 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         return new Wait(waitTime, endsOnChange);
     }
 
-    private async ValueTask<IResponseMessage?> WaitAsync(FetchPlan plan, FetchLimits limits, IFetchScope scope, TimeSpan maxWait)
+    private async ValueTask<IResponseMessage?> WaitForRecordsAsync(FetchPlan plan, FetchLimits limits, IFetchScope scope, TimeSpan maxWait)
     {
         var started = broker.Time.GetTimestamp();
         using var ownedScope = scope;
@@ -188,7 +188,7 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
             var attempt = new Attempt(remaining, IsFirst: false, IsHurried: connection.WakeCount != initialWakeCount);
             if (ReadIfDue(plan, ApplyQuota(limits), scope, attempt, out var wait) is { } result)
             {
-                return Respond(plan, limits, result);
+                return BuildResponse(plan, limits, result);
             }
 
             var woken = WaitForNextAttemptAsync(scope, wait, connection.Closed);
@@ -207,7 +207,7 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         return Task.Delay(wait.Time, broker.Time, connectionClosed);
     }
 
-    private FetchResponse Respond(in FetchPlan plan, in FetchLimits limits, FetchReadResult result)
+    private FetchResponse BuildResponse(in FetchPlan plan, in FetchLimits limits, FetchReadResult result)
     {
         _reader.CountSent(result, isToFollower: limits.Follower is not null);
         var response = new FetchResponse { SessionId = plan.SessionId };
@@ -254,7 +254,7 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         var isLeaderStale = data.ErrorCode is ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch;
         if (isLeaderStale && data.CurrentLeader.LeaderId >= 0)
         {
-            AddEndPoint(response, data.CurrentLeader.LeaderId, context);
+            AddLeaderEndPoint(response, data.CurrentLeader.LeaderId, context);
         }
 
         if (state.IsAheadOfIsolatedBroker)
@@ -265,7 +265,7 @@ public sealed class FetchHandler(BrokerContext broker, FetchSessions sessions) :
         }
     }
 
-    private void AddEndPoint(FetchResponse response, int leader, RequestContext context)
+    private void AddLeaderEndPoint(FetchResponse response, int leader, RequestContext context)
     {
         if (context.ApiVersion >= NodeEndpointsVersion
             && response.NodeEndpoints.All(node => node.NodeId != leader)

@@ -65,7 +65,7 @@ public sealed class FetchLinger(TimeSpan pause, TimeProvider time)
         _lastResponse = time.GetTimestamp();
         if (_bytesBeforePause > 0)
         {
-            Learn(wasPauseUseful: bytes > _bytesBeforePause);
+            UpdateBackoff(wasPauseUseful: bytes > _bytesBeforePause);
             _bytesBeforePause = 0;
         }
         else if (bytes > 0 && _pausesToSkip > 0)
@@ -74,7 +74,7 @@ public sealed class FetchLinger(TimeSpan pause, TimeProvider time)
         }
     }
 
-    private void Learn(bool wasPauseUseful)
+    private void UpdateBackoff(bool wasPauseUseful)
     {
         _uselessPauses = wasPauseUseful ? 0 : _uselessPauses + 1;
         if (_uselessPauses < MaxUselessPauses)

@@ -42,7 +42,7 @@ public sealed class FetchReader(BrokerContext broker)
         var replicas = new List<Replica>();
         foreach (var state in partitions)
         {
-            if (Locate(state, limits, out _) == ErrorCode.None && broker.Replicas.Find(state.Key.Resolve(broker)) is { } replica)
+            if (FindReadableReplica(state, limits, out _) == ErrorCode.None && broker.Replicas.Find(state.Key.Resolve(broker)) is { } replica)
             {
                 replicas.Add(replica);
             }
@@ -75,7 +75,7 @@ public sealed class FetchReader(BrokerContext broker)
         FetchPartitionState state, FetchResponse.PartitionData data, in FetchLimits limits, ReadBudget budget, bool isFirstRead)
     {
         state.BeginRead();
-        var error = Locate(state, limits, out var replica);
+        var error = FindReadableReplica(state, limits, out var replica);
         if (error != ErrorCode.None)
         {
             if (error is not (ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId or ErrorCode.TopicAuthorizationFailed))
@@ -108,7 +108,7 @@ public sealed class FetchReader(BrokerContext broker)
         return new ReplicaReader(broker, _selector, replica!, state, data, limits, budget, isInSync).Read(isFirstRead);
     }
 
-    private ErrorCode Locate(FetchPartitionState state, in FetchLimits limits, out Replica? replica)
+    private ErrorCode FindReadableReplica(FetchPartitionState state, in FetchLimits limits, out Replica? replica)
     {
         replica = null;
         var topic = state.Key.Topic;

@@ -37,8 +37,8 @@ public sealed class FetchSessions(int slots, TimeSpan fullScanInterval, TimeSpan
 
     private readonly Lock _gate = new();
     private readonly Dictionary<int, (FetchSession Session, LinkedListNode<(int Id, long LastUsed)> Use)> _sessions = [];
-    private readonly LinkedList<(int Id, long LastUsed)> _byUse = new();
-    private readonly Dictionary<int, int> _byFollower = [];
+    private readonly LinkedList<(int Id, long LastUsed)> _lruOrder = new();
+    private readonly Dictionary<int, int> _sessionIdByFollower = [];
     private readonly long _started = time.GetTimestamp();
 
     public static FetchSessions Of(BrokerContext broker, TimeSpan gather)
@@ -79,29 +79,29 @@ public sealed class FetchSessions(int slots, TimeSpan fullScanInterval, TimeSpan
                 return PlanFullFetch(request, usesTopicIds, follower, mayHaveSession);
             }
 
-            return Continue(request, usesTopicIds);
+            return PlanIncrementalFetch(request, usesTopicIds);
         }
     }
 
     private FetchPlan PlanFullFetch(FetchRequest request, bool usesTopicIds, int? follower, bool mayHaveSession)
     {
-        Remove(request.SessionId);
+        RemoveSession(request.SessionId);
         var wantsSession = mayHaveSession && request.SessionEpoch == InitialEpoch && request.Topics.Count > 0;
-        if (wantsSession && follower is { } brokerId && _byFollower.TryGetValue(brokerId, out var previousSessionId))
+        if (wantsSession && follower is { } brokerId && _sessionIdByFollower.TryGetValue(brokerId, out var previousSessionId))
         {
             // A follower has one connection, so it has lost the connection of its earlier session.
-            Remove(previousSessionId);
+            RemoveSession(previousSessionId);
         }
 
         var sessionId = NoSessionId;
         if (wantsSession && TryMakeSlot(isFollower: follower is not null))
         {
-            sessionId = NewId();
+            sessionId = GenerateSessionId();
         }
 
         var session = CreateSession(sessionId, usesTopicIds, follower);
         session.Update(request);
-        Keep(session);
+        CacheSession(session);
         return new FetchPlan(ErrorCode.None, session.Id, [.. session.Partitions], Incremental: false, session.Ready);
     }
 
@@ -115,22 +115,22 @@ public sealed class FetchSessions(int slots, TimeSpan fullScanInterval, TimeSpan
         return new FetchSession(id, usesTopicIds, follower, NowMs, new ReadyPartitions(new FetchLinger(gather, time)));
     }
 
-    private void Keep(FetchSession session)
+    private void CacheSession(FetchSession session)
     {
         if (session.Id == NoSessionId)
         {
             return;
         }
 
-        var lruNode = _byUse.AddLast((session.Id, time.GetTimestamp()));
+        var lruNode = _lruOrder.AddLast((session.Id, time.GetTimestamp()));
         _sessions.Add(session.Id, (session, lruNode));
         if (session.Follower is { } follower)
         {
-            _byFollower[follower] = session.Id;
+            _sessionIdByFollower[follower] = session.Id;
         }
     }
 
-    private FetchPlan Continue(FetchRequest request, bool usesTopicIds)
+    private FetchPlan PlanIncrementalFetch(FetchRequest request, bool usesTopicIds)
     {
         if (!_sessions.TryGetValue(request.SessionId, out var entry))
         {
@@ -152,8 +152,8 @@ public sealed class FetchSessions(int slots, TimeSpan fullScanInterval, TimeSpan
         var scanIntervalMs = Math.Max(fullScanInterval.TotalMilliseconds, Math.Min(session.Count, LargeSessionScanInterval.TotalMilliseconds));
         session.MarkAllReady(NowMs, (long)scanIntervalMs);
         session.Update(request);
-        _byUse.Remove(entry.Use);
-        var lruNode = _byUse.AddLast((session.Id, time.GetTimestamp()));
+        _lruOrder.Remove(entry.Use);
+        var lruNode = _lruOrder.AddLast((session.Id, time.GetTimestamp()));
         _sessions[session.Id] = (session, lruNode);
 
         IReadOnlyList<FetchPartitionState> partitions = session.Ready is null ? [.. session.Partitions] : [];
@@ -183,36 +183,36 @@ public sealed class FetchSessions(int slots, TimeSpan fullScanInterval, TimeSpan
         }
 
         var evictedId = NoSessionId;
-        if (_byUse.First is { } oldest && time.GetElapsedTime(oldest.Value.LastUsed) > MinIdleToEvict)
+        if (_lruOrder.First is { } oldest && time.GetElapsedTime(oldest.Value.LastUsed) > MinIdleToEvict)
         {
             evictedId = oldest.Value.Id;
         }
         else if (isFollower)
         {
-            var oldestConsumerSession = _byUse.FirstOrDefault(use => _sessions[use.Id].Session.Follower is null);
+            var oldestConsumerSession = _lruOrder.FirstOrDefault(use => _sessions[use.Id].Session.Follower is null);
             evictedId = oldestConsumerSession.Id;
         }
 
-        Remove(evictedId);
+        RemoveSession(evictedId);
         return evictedId != NoSessionId;
     }
 
-    private void Remove(int id)
+    private void RemoveSession(int id)
     {
         if (!_sessions.Remove(id, out var entry))
         {
             return;
         }
 
-        _byUse.Remove(entry.Use);
+        _lruOrder.Remove(entry.Use);
         entry.Session.End();
-        if (entry.Session.Follower is { } follower && _byFollower.GetValueOrDefault(follower) == id)
+        if (entry.Session.Follower is { } follower && _sessionIdByFollower.GetValueOrDefault(follower) == id)
         {
-            _byFollower.Remove(follower);
+            _sessionIdByFollower.Remove(follower);
         }
     }
 
-    private int NewId()
+    private int GenerateSessionId()
     {
         while (true)
         {

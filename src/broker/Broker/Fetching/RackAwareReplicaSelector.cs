@@ -12,7 +12,7 @@ internal sealed class RackAwareReplicaSelector(BrokerContext broker)
     /// <returns>Null if the consumer should stay with this replica, or if this replica is not the leader.</returns>
     public int? Find(Replica replica, long fetchOffset, string rack)
     {
-        if (!replica.Leadership.IsLeader || RackOf(broker.BrokerId) == rack || Registration(replica) is not { } partition)
+        if (!replica.Leadership.IsLeader || FindRack(broker.BrokerId) == rack || FindRegistration(replica) is not { } partition)
         {
             return null;
         }
@@ -20,7 +20,7 @@ internal sealed class RackAwareReplicaSelector(BrokerContext broker)
         int? best = null;
         foreach (var candidate in partition.Isr)
         {
-            var isEligible = replica.FollowerEnd(candidate) >= fetchOffset && RackOf(candidate) == rack;
+            var isEligible = replica.FollowerEnd(candidate) >= fetchOffset && FindRack(candidate) == rack;
             if (!isEligible)
             {
                 continue;
@@ -35,7 +35,7 @@ internal sealed class RackAwareReplicaSelector(BrokerContext broker)
         return best;
     }
 
-    private string? RackOf(int brokerId)
+    private string? FindRack(int brokerId)
     {
         if (!broker.Image.Brokers.TryGetValue(brokerId, out var registration) || registration.Fenced)
         {
@@ -45,5 +45,5 @@ internal sealed class RackAwareReplicaSelector(BrokerContext broker)
         return registration.Rack;
     }
 
-    private PartitionRegistration? Registration(Replica replica) => broker.Image.FindTopic(replica.Id.TopicId)?.Find(replica.Id.Partition);
+    private PartitionRegistration? FindRegistration(Replica replica) => broker.Image.FindTopic(replica.Id.TopicId)?.Find(replica.Id.Partition);
 }

@@ -25,7 +25,7 @@ public sealed class ReadReplicaHandler(BrokerContext broker) : GuardedApiHandler
 
         try
         {
-            return ResponseTo(Read(replica.Log, request));
+            return ResponseTo(ReadLog(replica.Log, request));
         }
         catch (LogIOException)
         {
@@ -34,7 +34,7 @@ public sealed class ReadReplicaHandler(BrokerContext broker) : GuardedApiHandler
         }
     }
 
-    private static ReadReplicaResponse Read(Log log, ReadReplicaRequest request)
+    private static ReadReplicaResponse ReadLog(Log log, ReadReplicaRequest request)
     {
         var response = new ReadReplicaResponse();
         if (request.Offset >= 0)

@@ -12,7 +12,7 @@ public sealed class ReadyPartitions(FetchLinger gathering)
 {
     // Lock order: _watchGate, then the lock of a replica's waiters, then _gate. No thread takes them in the opposite order.
     private readonly Lock _gate = new();
-    private readonly Lock _watching = new();
+    private readonly Lock _watchGate = new();
     private readonly Queue<FetchPartitionState> _ready = new();
     private bool _ended;
 
@@ -42,7 +42,7 @@ public sealed class ReadyPartitions(FetchLinger gathering)
             return;
         }
 
-        lock (_watching)
+        lock (_watchGate)
         {
             if (_ended || partition.IsForgotten)
             {
@@ -59,7 +59,7 @@ public sealed class ReadyPartitions(FetchLinger gathering)
     /// </summary>
     public void Forget(FetchPartitionState partition)
     {
-        lock (_watching)
+        lock (_watchGate)
         {
             lock (_gate)
             {
@@ -73,7 +73,7 @@ public sealed class ReadyPartitions(FetchLinger gathering)
     /// <summary>Ends the session. A fetch that is still running gets no more notifications.</summary>
     public void End(IEnumerable<FetchPartitionState> partitions)
     {
-        lock (_watching)
+        lock (_watchGate)
         {
             _ended = true;
             foreach (var partition in partitions)

@@ -61,7 +61,7 @@ internal readonly struct ReplicaReader(
         }
 
         if (IsConsumer && offset > _log.LogEndOffset
-            && ReadOnlyTopics.LetsWait(broker.Image, replica.Id.TopicId, checksEpochs: state.CurrentLeaderEpoch >= 0))
+            && ReadOnlyTopics.CanWaitBeyondLogEnd(broker.Image, replica.Id.TopicId, checksEpochs: state.CurrentLeaderEpoch >= 0))
         {
             // A consumer that has moved here may be ahead of the mirror. It waits, because OFFSET_OUT_OF_RANGE would reset its offset.
             return ErrorCode.None;
@@ -181,7 +181,7 @@ internal readonly struct ReplicaReader(
             return null;
         }
 
-        var batches = limits.IsLimitedByQuota ? TrimCutBatch(tierRead.Records) : tierRead.Records;
+        var batches = limits.IsLimitedByQuota ? TrimPartialBatch(tierRead.Records) : tierRead.Records;
         data.Records = new Records(batches);
         state.IsTiered = !tierRead.Records.IsEmpty;
         if (limits.ReadCommitted)
@@ -193,7 +193,7 @@ internal readonly struct ReplicaReader(
         return ErrorCode.None;
     }
 
-    private static ReadOnlyMemory<byte> TrimCutBatch(ReadOnlyMemory<byte> batches)
+    private static ReadOnlyMemory<byte> TrimPartialBatch(ReadOnlyMemory<byte> batches)
     {
         var end = 0;
         while (RecordBatchHeader.TryRead(batches.Span[end..], out var header) == ErrorCode.None && header.SizeInBytes <= batches.Length - end)
@@ -255,7 +255,7 @@ internal readonly struct ReplicaReader(
         var end = IsConsumer ? consumerEnd : _log.LogEndOffset;
         if (offset >= end || budget is { MaxBytes: <= 0, AtLeastOneBatch: false })
         {
-            Settle(end);
+            UpdateSettledState(end);
             return ErrorCode.None;
         }
 
@@ -323,7 +323,7 @@ internal readonly struct ReplicaReader(
             }
         }
 
-        Settle(end);
+        UpdateSettledState(end);
     }
 
     private LogSlice? ReadSlice(Log log, long offset, long end, out LogReadInfo info)
@@ -354,7 +354,7 @@ internal readonly struct ReplicaReader(
     /// Notes whether a follower's session may skip the partition until it changes. An out-of-sync follower is never settled: it may become eligible
     /// for the ISR without any event on this partition, when its broker is unfenced or a rejection expires.
     /// </summary>
-    private void Settle(long end)
+    private void UpdateSettledState(long end)
     {
         state.IsServed = !data.Records.IsEmpty;
         var isServedOrCaughtUp = state.IsServed || state.FetchOffset >= end;

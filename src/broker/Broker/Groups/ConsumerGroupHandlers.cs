@@ -57,7 +57,7 @@ public sealed class ConsumerGroupDescribeHandler(GroupRouting routing) : ApiHand
                 group.AuthorizedOperations = context.AuthorizedOperations(Resource.Group(group.GroupId));
             }
 
-            if (!TopicsOf(group).All(topic => context.Allows(Operation.Describe, Resource.Topic(topic))))
+            if (!GetAssignedTopics(group).All(topic => context.Allows(Operation.Describe, Resource.Topic(topic))))
             {
                 group.ErrorCode = ErrorCode.TopicAuthorizationFailed;
                 group.ErrorMessage = "The group reads a topic on which this user lacks the Describe permission.";
@@ -68,7 +68,7 @@ public sealed class ConsumerGroupDescribeHandler(GroupRouting routing) : ApiHand
         return new ConsumerGroupDescribeResponse { Groups = groups };
     }
 
-    private static IEnumerable<string> TopicsOf(ConsumerGroupDescribeResponse.DescribedGroup group) => group.Members
+    private static IEnumerable<string> GetAssignedTopics(ConsumerGroupDescribeResponse.DescribedGroup group) => group.Members
         .SelectMany(member => member.Assignment.TopicPartitions.Concat(member.TargetAssignment.TopicPartitions))
         .Select(topic => topic.TopicName)
         .Distinct();

@@ -13,7 +13,7 @@ public sealed class CopyGroupOffsetsHandler(BrokerContext broker, GroupRouting r
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, CopyGroupOffsetsRequest request)
     {
         var groupErrors = context.TakeRejected(request.Groups, Operation.Read, group => Resource.Group(group.GroupId))
-            .Select(group => Failed(group, ErrorCode.GroupAuthorizationFailed))
+            .Select(group => CreateErrorResult(group, ErrorCode.GroupAuthorizationFailed))
             .ToList();
         var image = broker.Image;
         var groupsWithDeniedTopics = request.Groups.FindAll(group => !CanReadChangedTopics(context, image, group));
@@ -23,13 +23,13 @@ public sealed class CopyGroupOffsetsHandler(BrokerContext broker, GroupRouting r
             group => group.GroupId,
             subset => new CopyGroupOffsetsRequest { Groups = subset },
             response => response.Groups,
-            Failed);
+            CreateErrorResult);
         foreach (var group in groups)
         {
             group.Offsets.RemoveAll(offset => !context.WouldAllow(Operation.Read, Resource.Topic(offset.Topic)));
         }
 
-        var topicErrors = groupsWithDeniedTopics.Select(group => Failed(group, ErrorCode.TopicAuthorizationFailed));
+        var topicErrors = groupsWithDeniedTopics.Select(group => CreateErrorResult(group, ErrorCode.TopicAuthorizationFailed));
         return new CopyGroupOffsetsResponse { Groups = [.. groups, .. groupErrors, .. topicErrors] };
     }
 
@@ -40,6 +40,6 @@ public sealed class CopyGroupOffsetsHandler(BrokerContext broker, GroupRouting r
         return topicIds.All(id => context.Allows(Operation.Read, Resource.Topic(image.FindTopic(id)?.Name ?? "")));
     }
 
-    private static CopyGroupOffsetsResponse.CopiedGroup Failed(CopyGroupOffsetsRequest.GroupChanges group, ErrorCode error) =>
+    private static CopyGroupOffsetsResponse.CopiedGroup CreateErrorResult(CopyGroupOffsetsRequest.GroupChanges group, ErrorCode error) =>
         new() { GroupId = group.GroupId, ErrorCode = error };
 }

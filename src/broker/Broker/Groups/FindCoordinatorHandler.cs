@@ -61,16 +61,16 @@ public sealed class FindCoordinatorHandler(
         if (kind is null)
         {
             var message = $"There are no coordinators of type {keyType}.";
-            return keys.ConvertAll(key => Reject(key, ErrorCode.InvalidRequest, message));
+            return keys.ConvertAll(key => CreateErrorResult(key, ErrorCode.InvalidRequest, message));
         }
 
         var creationError = ErrorCode.None;
-        if (keys.Exists(key => Check(context, kind, key) == ErrorCode.None))
+        if (keys.Exists(key => AuthorizeKey(context, kind, key) == ErrorCode.None))
         {
-            creationError = await CreateTopicAsync(kind.Topic);
+            creationError = await EnsureTopicExistsAsync(kind.Topic);
         }
 
-        return keys.ConvertAll(key => Find(context, kind, key, creationError));
+        return keys.ConvertAll(key => FindCoordinator(context, kind, key, creationError));
     }
 
     private Kind? FindCoordinatorKind(sbyte keyType, short version) => keyType switch
@@ -85,7 +85,7 @@ public sealed class FindCoordinatorHandler(
     private TopicPartition? FindShareStatePartition(string key) =>
         SharePartitionId.TryParse(key, out var id) ? shares!.PartitionOf(id) : null;
 
-    private static ErrorCode Check(RequestContext context, Kind kind, string key)
+    private static ErrorCode AuthorizeKey(RequestContext context, Kind kind, string key)
     {
         // Only brokers look for the coordinators of share partitions.
         if (kind.Resource == ResourceType.Cluster)
@@ -96,7 +96,7 @@ public sealed class FindCoordinatorHandler(
         return context.Check(Operation.Describe, new(kind.Resource, key));
     }
 
-    private async Task<ErrorCode> CreateTopicAsync(string topic)
+    private async Task<ErrorCode> EnsureTopicExistsAsync(string topic)
     {
         if (broker.Image.FindTopic(topic) is not null)
         {
@@ -107,34 +107,34 @@ public sealed class FindCoordinatorHandler(
         return errorByTopic[topic];
     }
 
-    private FindCoordinatorResponse.Coordinator Find(RequestContext context, Kind kind, string key, ErrorCode creationError)
+    private FindCoordinatorResponse.Coordinator FindCoordinator(RequestContext context, Kind kind, string key, ErrorCode creationError)
     {
-        var error = Check(context, kind, key);
+        var error = AuthorizeKey(context, kind, key);
         if (error != ErrorCode.None)
         {
-            return Reject(key, error, RequestAuthorization.Explain(error));
+            return CreateErrorResult(key, error, RequestAuthorization.Explain(error));
         }
 
         if (creationError != ErrorCode.None || kind.PartitionOf(key) is not { } partition)
         {
-            return Reject(key, ErrorCode.CoordinatorNotAvailable, $"The topic {kind.Topic} cannot be made yet.");
+            return CreateErrorResult(key, ErrorCode.CoordinatorNotAvailable, $"The topic {kind.Topic} cannot be made yet.");
         }
 
         var leader = broker.Image.FindTopic(partition.Topic)?.Find(partition.Partition)?.Leader ?? -1;
         if (leader == broker.BrokerId && broker.Replicas.Contact.IsLost)
         {
-            return Reject(
+            return CreateErrorResult(
                 key, ErrorCode.CoordinatorNotAvailable, "This broker hears nothing of the metadata quorum; others may know the coordinator now.");
         }
 
         if (broker.EndPointOf(leader, context.Connection.ListenerName) is not { } endPoint)
         {
-            return Reject(key, ErrorCode.CoordinatorNotAvailable, $"The partition {partition} has no leader.");
+            return CreateErrorResult(key, ErrorCode.CoordinatorNotAvailable, $"The partition {partition} has no leader.");
         }
 
         return new() { Key = key, NodeId = leader, Host = endPoint.Host, Port = endPoint.Port };
     }
 
-    private static FindCoordinatorResponse.Coordinator Reject(string key, ErrorCode error, string message) =>
+    private static FindCoordinatorResponse.Coordinator CreateErrorResult(string key, ErrorCode error, string message) =>
         new() { Key = key, NodeId = -1, Host = "", Port = -1, ErrorCode = error, ErrorMessage = message };
 }

@@ -91,14 +91,14 @@ public sealed class OffsetDeleteHandler(BrokerContext broker, GroupRouting routi
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, OffsetDeleteRequest request)
     {
         var topicErrors = context.TakeRejected(request.Topics, Operation.Read, topic => Resource.Topic(topic.Name))
-            .Select(topic => Respond(topic.Name, topic.Partitions, ErrorCode.TopicAuthorizationFailed)).ToList();
+            .Select(topic => CreateTopicError(topic.Name, topic.Partitions, ErrorCode.TopicAuthorizationFailed)).ToList();
         foreach (var topic in request.Topics)
         {
             var unknownPartitions = topic.Partitions.FindAll(partition => broker.Image.FindTopic(topic.Name)?.Find(partition.PartitionIndex) is null);
             topic.Partitions.RemoveAll(unknownPartitions.Contains);
             if (unknownPartitions.Count > 0)
             {
-                topicErrors.Add(Respond(topic.Name, unknownPartitions, ErrorCode.UnknownTopicOrPartition));
+                topicErrors.Add(CreateTopicError(topic.Name, unknownPartitions, ErrorCode.UnknownTopicOrPartition));
             }
         }
 
@@ -122,7 +122,7 @@ public sealed class OffsetDeleteHandler(BrokerContext broker, GroupRouting routi
     protected override IResponseMessage Reject(OffsetDeleteRequest request, short version, ErrorCode error) =>
         new OffsetDeleteResponse { ErrorCode = error };
 
-    private static OffsetDeleteResponse.OffsetDeleteResponseTopic Respond(
+    private static OffsetDeleteResponse.OffsetDeleteResponseTopic CreateTopicError(
         string topic, List<OffsetDeleteRequest.OffsetDeleteRequestPartition> partitions, ErrorCode error) => new()
         {
             Name = topic,

@@ -25,13 +25,13 @@ public sealed class GroupRouting(BrokerContext broker, CoordinatorDirectory coor
     public IReadOnlyList<TopicPartition> Local => [.. coordinators.All.Where(partition => partition.Topic == TopicNames.ConsumerOffsets)];
 
     public Task<CoordinatorResult> RequestAsync(RequestContext context, string groupId, IRequestMessage request) =>
-        RequestAsync(groupId, Envelope(context, request));
+        RequestAsync(groupId, CreateCoordinatorRequest(context, request));
 
     /// <summary>
     /// As <see cref="RequestAsync(RequestContext, string, IRequestMessage)"/>, for a request that may find topics by a regular expression.
     /// </summary>
     public Task<CoordinatorResult> RequestAsync(RequestContext context, string groupId, IRequestMessage request, Func<string, bool> maySeeTopic) =>
-        RequestAsync(groupId, Envelope(context, request) with { MaySeeTopic = maySeeTopic });
+        RequestAsync(groupId, CreateCoordinatorRequest(context, request) with { MaySeeTopic = maySeeTopic });
 
     /// <summary>
     /// As <see cref="RequestAsync(RequestContext, string, IRequestMessage)"/>, for a request of a group that may lack internal topics.
@@ -39,10 +39,10 @@ public sealed class GroupRouting(BrokerContext broker, CoordinatorDirectory coor
     /// <param name="topicsToCreate">As in <see cref="CoordinatorRequest.TopicsToCreate"/>.</param>
     public Task<CoordinatorResult> RequestAsync(
         RequestContext context, string groupId, IRequestMessage request, List<CreateTopicsRequest.CreatableTopic> topicsToCreate) =>
-        RequestAsync(groupId, Envelope(context, request) with { TopicsToCreate = topicsToCreate });
+        RequestAsync(groupId, CreateCoordinatorRequest(context, request) with { TopicsToCreate = topicsToCreate });
 
     public Task<CoordinatorResult> RequestAsync(RequestContext context, TopicPartition partition, IRequestMessage request) =>
-        coordinators.RequestAsync(partition, Envelope(context, request));
+        coordinators.RequestAsync(partition, CreateCoordinatorRequest(context, request));
 
     /// <summary>
     /// As <see cref="RequestAsync(RequestContext, string, IRequestMessage)"/>, for a request that is a part of a producer's transaction.
@@ -50,7 +50,7 @@ public sealed class GroupRouting(BrokerContext broker, CoordinatorDirectory coor
     /// <param name="entry">As in <see cref="CoordinatorRequest.Entry"/>.</param>
     public Task<CoordinatorResult> RequestAsync(
         RequestContext context, string groupId, IRequestMessage request, TransactionalProducer producer, long? entry) =>
-        RequestAsync(groupId, Envelope(context, request) with { Producer = producer, Entry = entry });
+        RequestAsync(groupId, CreateCoordinatorRequest(context, request) with { Producer = producer, Entry = entry });
 
     /// <summary>Splits a request for several groups by coordinator partition, sends all parts at once, and collects each group's result.</summary>
     /// <param name="requestFor">The request for some of the groups.</param>
@@ -110,7 +110,7 @@ public sealed class GroupRouting(BrokerContext broker, CoordinatorDirectory coor
         return [.. rejected.Select(groupId => failed(groupId, ErrorCode.GroupAuthorizationFailed)), .. described];
     }
 
-    private static CoordinatorRequest Envelope(RequestContext context, IRequestMessage request) =>
+    private static CoordinatorRequest CreateCoordinatorRequest(RequestContext context, IRequestMessage request) =>
         new(request, context.ApiVersion, context.ClientId ?? "", $"/{context.Connection.RemoteAddress}", ReplyTo: null!)
         {
             ClientSoftwareName = context.Connection.SoftwareName,
@@ -182,14 +182,14 @@ public static class MembershipHandlers
             new(0, 5),
             routing,
             request => request.GroupId,
-            (_, _, error) => new SyncGroupResponse { ErrorCode = WhileLoading(error, ErrorCode.RebalanceInProgress) },
-            CheckSync),
+            (_, _, error) => new SyncGroupResponse { ErrorCode = ReplaceLoadingError(error, ErrorCode.RebalanceInProgress) },
+            ValidateSyncRequest),
         new OneGroupHandler<HeartbeatRequest>(
             ApiKey.Heartbeat,
             new(0, 4),
             routing,
             request => request.GroupId,
-            (_, _, error) => new HeartbeatResponse { ErrorCode = WhileLoading(error, ErrorCode.None) }),
+            (_, _, error) => new HeartbeatResponse { ErrorCode = ReplaceLoadingError(error, ErrorCode.None) }),
         new OneGroupHandler<LeaveGroupRequest>(
             ApiKey.LeaveGroup, new(0, 5), routing, request => request.GroupId, (_, _, error) => new LeaveGroupResponse { ErrorCode = error }),
     ];
@@ -198,9 +198,9 @@ public static class MembershipHandlers
     /// Replaces COORDINATOR_LOAD_IN_PROGRESS, which consumers do not expect in these responses: Java's throws it from poll(), and others end their
     /// sessions.
     /// </summary>
-    private static ErrorCode WhileLoading(ErrorCode error, ErrorCode replacement) => error == ErrorCode.CoordinatorLoadInProgress ? replacement : error;
+    private static ErrorCode ReplaceLoadingError(ErrorCode error, ErrorCode replacement) => error == ErrorCode.CoordinatorLoadInProgress ? replacement : error;
 
-    private static ErrorCode CheckSync(SyncGroupRequest request, short version)
+    private static ErrorCode ValidateSyncRequest(SyncGroupRequest request, short version)
     {
         var lacksProtocol = request.ProtocolType is null || request.ProtocolName is null;
         if (version >= SyncNamesProtocol && lacksProtocol)

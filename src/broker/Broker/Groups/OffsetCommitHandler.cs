@@ -46,7 +46,7 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
         var isFromOutsideGroup = request.GenerationIdOrMemberEpoch < 0;
         if (context.ApiVersion < TopicIdVersion && isFromOutsideGroup)
         {
-            areTopicIdsCurrent = await AreCurrentAsync(resolvedTopics);
+            areTopicIdsCurrent = await AreTopicIdsCurrentAsync(resolvedTopics);
         }
 
         var result = await commit;
@@ -61,12 +61,12 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
         }
         else
         {
-            response.Topics.AddRange(resolvedTopics.Select(topic => Respond(topic, result.Error)));
+            response.Topics.AddRange(resolvedTopics.Select(topic => CreateTopicError(topic, result.Error)));
         }
 
         if (response.Topics.Count > 1)
         {
-            response.Topics = Merge(response.Topics);
+            response.Topics = MergeByTopic(response.Topics);
         }
 
         return response;
@@ -75,9 +75,9 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
     protected override Resource ResourceOf(OffsetCommitRequest request) => Resource.Group(request.GroupId);
 
     protected override IResponseMessage Reject(OffsetCommitRequest request, short version, ErrorCode error) =>
-        new OffsetCommitResponse { Topics = request.Topics.ConvertAll(topic => Respond(topic, error)) };
+        new OffsetCommitResponse { Topics = request.Topics.ConvertAll(topic => CreateTopicError(topic, error)) };
 
-    private async Task<bool> AreCurrentAsync(List<OffsetCommitRequest.OffsetCommitRequestTopic> topics)
+    private async Task<bool> AreTopicIdsCurrentAsync(List<OffsetCommitRequest.OffsetCommitRequestTopic> topics)
     {
         if (!await broker.TryCatchUpAsync())
         {
@@ -99,14 +99,14 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
         var isNameKnown = topicImage is not null || !byId;
         if (isNameKnown && !context.Allows(Operation.Read, Resource.Topic(topicImage?.Name ?? topic.Name)))
         {
-            response.Topics.Add(Respond(topic, ErrorCode.TopicAuthorizationFailed));
+            response.Topics.Add(CreateTopicError(topic, ErrorCode.TopicAuthorizationFailed));
             return;
         }
 
         if (topicImage is null)
         {
             var error = byId ? ErrorCode.UnknownTopicId : ErrorCode.UnknownTopicOrPartition;
-            response.Topics.Add(Respond(topic, error));
+            response.Topics.Add(CreateTopicError(topic, error));
             return;
         }
 
@@ -117,7 +117,7 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
         if (unknownPartitions.Count > 0)
         {
             var unknownPart = new OffsetCommitRequest.OffsetCommitRequestTopic { Name = topic.Name, TopicId = topic.TopicId, Partitions = unknownPartitions };
-            response.Topics.Add(Respond(unknownPart, ErrorCode.UnknownTopicOrPartition));
+            response.Topics.Add(CreateTopicError(unknownPart, ErrorCode.UnknownTopicOrPartition));
         }
 
         if (topic.Partitions.Count > 0)
@@ -126,7 +126,7 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
         }
     }
 
-    private static OffsetCommitResponse.OffsetCommitResponseTopic Respond(
+    private static OffsetCommitResponse.OffsetCommitResponseTopic CreateTopicError(
         OffsetCommitRequest.OffsetCommitRequestTopic topic, ErrorCode error) => new()
         {
             Name = topic.Name,
@@ -138,7 +138,7 @@ public sealed class OffsetCommitHandler(BrokerContext broker, GroupRouting routi
             }),
         };
 
-    private static List<OffsetCommitResponse.OffsetCommitResponseTopic> Merge(List<OffsetCommitResponse.OffsetCommitResponseTopic> topics) =>
+    private static List<OffsetCommitResponse.OffsetCommitResponseTopic> MergeByTopic(List<OffsetCommitResponse.OffsetCommitResponseTopic> topics) =>
     [
         .. topics.GroupBy(topic => (topic.Name, topic.TopicId)).Select(entries => new OffsetCommitResponse.OffsetCommitResponseTopic
         {

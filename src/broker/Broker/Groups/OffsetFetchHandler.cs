@@ -20,27 +20,27 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
     {
         if (context.ApiVersion >= OffsetFetchForms.ManyGroupsVersion)
         {
-            return new OffsetFetchResponse { Groups = await FetchAsync(context, request) };
+            return new OffsetFetchResponse { Groups = await FetchOffsetsAsync(context, request) };
         }
 
-        var group = (await FetchAsync(context, OffsetFetchForms.ToMany(request))).Single();
+        var group = (await FetchOffsetsAsync(context, OffsetFetchForms.ToMany(request))).Single();
         if (group.ErrorCode != ErrorCode.None && context.ApiVersion < TopLevelErrorVersion)
         {
-            group.Topics = (request.Topics ?? []).ConvertAll(topic => Reject(topic.Name, Guid.Empty, topic.PartitionIndexes, group.ErrorCode));
+            group.Topics = (request.Topics ?? []).ConvertAll(topic => CreateTopicError(topic.Name, Guid.Empty, topic.PartitionIndexes, group.ErrorCode));
         }
 
         return OffsetFetchForms.ToOne(group);
     }
 
-    private async Task<List<OffsetFetchResponse.OffsetFetchResponseGroup>> FetchAsync(RequestContext context, OffsetFetchRequest request)
+    private async Task<List<OffsetFetchResponse.OffsetFetchResponseGroup>> FetchOffsetsAsync(RequestContext context, OffsetFetchRequest request)
     {
         var byId = context.ApiVersion >= TopicIdVersion;
         var rejected = context.TakeRejected(request.Groups, Operation.Describe, group => Resource.Group(group.GroupId))
-            .Select(group => Reject(group, ErrorCode.GroupAuthorizationFailed)).ToList();
+            .Select(group => CreateGroupError(group, ErrorCode.GroupAuthorizationFailed)).ToList();
         // Catch up first. With stale metadata, a consumer of a recreated topic would get the offset of the former topic, and skip records.
         if (!byId && request.Groups.Count > 0 && !await broker.TryCatchUpAsync())
         {
-            return [.. request.Groups.Select(group => Reject(group, ErrorCode.NotCoordinator)), .. rejected];
+            return [.. request.Groups.Select(group => CreateGroupError(group, ErrorCode.NotCoordinator)), .. rejected];
         }
 
         var image = broker.Image;
@@ -51,19 +51,19 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
             topicErrorsByGroup[group.GroupId] = ResolveTopics(context, image, group, byId);
         }
 
-        rejected.AddRange(await TakeWaitingAsync(image, request.Groups));
+        rejected.AddRange(await TakeGroupsAwaitingMirrorAsync(image, request.Groups));
         var groups = await routing.ScatterAsync(
             context,
             request.Groups,
             group => group.GroupId,
             subset => new OffsetFetchRequest { Groups = subset, RequireStable = request.RequireStable },
             response => response.Groups,
-            (group, error) => Reject(group, ToRetriableError(error)));
+            (group, error) => CreateGroupError(group, ToRetriableError(error)));
         foreach (var group in groups.Where(group => group.ErrorCode == ErrorCode.None))
         {
             if (groupsWithoutTopicFilter.Contains(group.GroupId))
             {
-                group.Topics = WithoutStale(image, group.Topics, byId);
+                group.Topics = DropStaleTopics(image, group.Topics, byId);
                 group.Topics.RemoveAll(topic => !context.WouldAllow(Operation.Describe, Resource.Topic(topic.Name)));
             }
             else if (!image.Mirrors.IsEmpty)
@@ -90,14 +90,14 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
     private static List<OffsetFetchResponse.OffsetFetchResponseTopics> ResolveTopics(
         RequestContext context, MetadataImage image, OffsetFetchRequest.OffsetFetchRequestGroup group, bool byId)
     {
-        var errors = byId ? TakeUnknown(image, group) : [];
+        var errors = byId ? TakeUnknownTopics(image, group) : [];
         if (group.Topics is not null)
         {
             var denied = context.TakeRejected(group.Topics, Operation.Describe, topic => Resource.Topic(topic.Name));
             foreach (var topic in denied)
             {
                 var name = byId ? "" : topic.Name;
-                errors.Add(Reject(name, topic.TopicId, topic.PartitionIndexes, ErrorCode.TopicAuthorizationFailed));
+                errors.Add(CreateTopicError(name, topic.TopicId, topic.PartitionIndexes, ErrorCode.TopicAuthorizationFailed));
             }
         }
 
@@ -113,7 +113,7 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
     /// Removes the groups whose offsets have yet to come from a mirror's source, and returns their errors. Consumers name their partitions;
     /// tools that ask for all offsets of a group never wait.
     /// </summary>
-    private async ValueTask<IEnumerable<OffsetFetchResponse.OffsetFetchResponseGroup>> TakeWaitingAsync(
+    private async ValueTask<IEnumerable<OffsetFetchResponse.OffsetFetchResponseGroup>> TakeGroupsAwaitingMirrorAsync(
         MetadataImage image, List<OffsetFetchRequest.OffsetFetchRequestGroup> groups)
     {
         if (image.Mirrors.IsEmpty)
@@ -124,7 +124,7 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
         var areCurrent = await Task.WhenAll(groups.Select(TryRefreshFromMirrorAsync));
         var waiting = groups.Where((_, index) => !areCurrent[index]).ToHashSet();
         groups.RemoveAll(waiting.Contains);
-        return waiting.Select(group => Reject(group, ErrorCode.CoordinatorLoadInProgress));
+        return waiting.Select(group => CreateGroupError(group, ErrorCode.CoordinatorLoadInProgress));
     }
 
     private Task<bool> TryRefreshFromMirrorAsync(OffsetFetchRequest.OffsetFetchRequestGroup group)
@@ -141,7 +141,7 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
     private static void AddLeaderEpochs(MetadataImage image, OffsetFetchResponse.OffsetFetchResponseTopics topic)
     {
         var topicImage = image.FindTopic(topic.TopicId) ?? image.FindTopic(topic.Name);
-        if (topicImage is not null && ReadOnlyTopics.LetsWait(image, topicImage.Id, checksEpochs: true))
+        if (topicImage is not null && ReadOnlyTopics.CanWaitBeyondLogEnd(image, topicImage.Id, checksEpochs: true))
         {
             foreach (var partition in topic.Partitions.Where(partition => partition is { CommittedOffset: >= 0, CommittedLeaderEpoch: < 0 }))
             {
@@ -151,7 +151,7 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
     }
 
     /// <summary>Removes topics with unknown ids from the request, and returns their errors. Fills in the names of the others.</summary>
-    private static List<OffsetFetchResponse.OffsetFetchResponseTopics> TakeUnknown(
+    private static List<OffsetFetchResponse.OffsetFetchResponseTopics> TakeUnknownTopics(
         MetadataImage image, OffsetFetchRequest.OffsetFetchRequestGroup group)
     {
         var missing = group.Topics?.FindAll(topic => image.FindTopic(topic.TopicId) is null) ?? [];
@@ -161,7 +161,7 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
             topic.Name = image.FindTopic(topic.TopicId)!.Name;
         }
 
-        return missing.ConvertAll(topic => Reject("", topic.TopicId, topic.PartitionIndexes, ErrorCode.UnknownTopicId));
+        return missing.ConvertAll(topic => CreateTopicError("", topic.TopicId, topic.PartitionIndexes, ErrorCode.UnknownTopicId));
     }
 
     private static void SetTopicIds(MetadataImage image, OffsetFetchRequest.OffsetFetchRequestGroup group)
@@ -176,7 +176,7 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
     /// Drops the offsets of deleted topics whose name now belongs to another topic. If the response uses topic ids, it also drops topics that do not
     /// exist.
     /// </summary>
-    private static List<OffsetFetchResponse.OffsetFetchResponseTopics> WithoutStale(
+    private static List<OffsetFetchResponse.OffsetFetchResponseTopics> DropStaleTopics(
         MetadataImage image, List<OffsetFetchResponse.OffsetFetchResponseTopics> topics, bool byId) =>
     [
         .. topics.Where(topic => !IsStaleTopic(image, topic, byId))
@@ -199,10 +199,10 @@ public sealed class OffsetFetchHandler(BrokerContext broker, GroupRouting routin
         return topic.TopicId != Guid.Empty && topic.TopicId != current.Id;
     }
 
-    private static OffsetFetchResponse.OffsetFetchResponseGroup Reject(OffsetFetchRequest.OffsetFetchRequestGroup group, ErrorCode error) =>
+    private static OffsetFetchResponse.OffsetFetchResponseGroup CreateGroupError(OffsetFetchRequest.OffsetFetchRequestGroup group, ErrorCode error) =>
         new() { GroupId = group.GroupId, ErrorCode = error };
 
-    private static OffsetFetchResponse.OffsetFetchResponseTopics Reject(string name, Guid topicId, List<int> partitions, ErrorCode error) => new()
+    private static OffsetFetchResponse.OffsetFetchResponseTopics CreateTopicError(string name, Guid topicId, List<int> partitions, ErrorCode error) => new()
     {
         Name = name,
         TopicId = topicId,

@@ -32,30 +32,30 @@ public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRout
         // An earlier version would skip the group's records, and take its offsets for those of a group without members.
         if (!Features.HasStreamsGroups(broker.Image))
         {
-            return Failed(ErrorCode.UnsupportedVersion, $"Streams groups need level 1 of {Features.StreamsVersionName}: kafka-features raises it.");
+            return CreateErrorResponse(ErrorCode.UnsupportedVersion, $"Streams groups need level 1 of {Features.StreamsVersionName}: kafka-features raises it.");
         }
 
         if (!GetTopologyTopics(request).All(topic => context.Allows(Operation.Describe, Resource.Topic(topic))))
         {
-            return Failed(ErrorCode.TopicAuthorizationFailed);
+            return CreateErrorResponse(ErrorCode.TopicAuthorizationFailed);
         }
 
         // An empty group id has no coordinator, even though its hash points at a partition.
         if (request.GroupId.Length == 0)
         {
-            return Failed(ErrorCode.InvalidRequest, "GroupId can't be empty.");
+            return CreateErrorResponse(ErrorCode.InvalidRequest, "GroupId can't be empty.");
         }
 
         var missingTopics = new List<CreateTopicsRequest.CreatableTopic>();
         var result = await routing.RequestAsync(context, request.GroupId, request, missingTopics);
         if (result.Response is not StreamsGroupHeartbeatResponse response)
         {
-            return Failed(result.Error);
+            return CreateErrorResponse(result.Error);
         }
 
         if (response.Status?.Find(status => status.StatusCode == (sbyte)StreamsStatus.MissingInternalTopics) is { } status)
         {
-            var failures = await CreateAsync(context, missingTopics);
+            var failures = await CreateInternalTopicsAsync(context, missingTopics);
             if (failures.Count > 0)
             {
                 status.StatusDetail = ErrorText.Clip(string.Join("; ", failures.Prepend(status.StatusDetail)));
@@ -71,9 +71,9 @@ public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRout
 
     protected override Resource ResourceOf(StreamsGroupHeartbeatRequest request) => Resource.Group(request.GroupId);
 
-    protected override IResponseMessage Reject(StreamsGroupHeartbeatRequest request, short version, ErrorCode error) => Failed(error);
+    protected override IResponseMessage Reject(StreamsGroupHeartbeatRequest request, short version, ErrorCode error) => CreateErrorResponse(error);
 
-    private static StreamsGroupHeartbeatResponse Failed(ErrorCode error, string? message = null) =>
+    private static StreamsGroupHeartbeatResponse CreateErrorResponse(ErrorCode error, string? message = null) =>
         new() { ErrorCode = error, ErrorMessage = message, Status = [] };
 
     private static IEnumerable<string> GetTopologyTopics(StreamsGroupHeartbeatRequest request) =>
@@ -85,7 +85,7 @@ public sealed class StreamsGroupHeartbeatHandler(BrokerContext broker, GroupRout
             .Distinct();
 
     /// <returns>Why topics were not created, in sentences for the member's log.</returns>
-    private async Task<List<string>> CreateAsync(RequestContext context, List<CreateTopicsRequest.CreatableTopic> topics)
+    private async Task<List<string>> CreateInternalTopicsAsync(RequestContext context, List<CreateTopicsRequest.CreatableTopic> topics)
     {
         var failures = new List<string>();
         var denied = context.TakeRejected(topics, Operation.Create, topic => Resource.Topic(topic.Name), Resource.Cluster);
@@ -147,7 +147,7 @@ public sealed class StreamsGroupDescribeHandler(GroupRouting routing) : ApiHandl
                 group.AuthorizedOperations = context.AuthorizedOperations(Resource.Group(group.GroupId));
             }
 
-            if (!TopicsOf(group).All(topic => context.Allows(Operation.Describe, Resource.Topic(topic))))
+            if (!GetTopologyTopics(group).All(topic => context.Allows(Operation.Describe, Resource.Topic(topic))))
             {
                 group.ErrorCode = ErrorCode.TopicAuthorizationFailed;
                 group.ErrorMessage = "The group's topology has a topic on which this user lacks the Describe permission.";
@@ -159,7 +159,7 @@ public sealed class StreamsGroupDescribeHandler(GroupRouting routing) : ApiHandl
         return new StreamsGroupDescribeResponse { Groups = groups };
     }
 
-    private static IEnumerable<string> TopicsOf(StreamsGroupDescribeResponse.DescribedGroup group) =>
+    private static IEnumerable<string> GetTopologyTopics(StreamsGroupDescribeResponse.DescribedGroup group) =>
         (group.Topology?.Subtopologies ?? [])
             .SelectMany(subtopology => subtopology.SourceTopics
                 .Concat(subtopology.RepartitionSinkTopics)

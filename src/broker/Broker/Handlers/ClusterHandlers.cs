@@ -9,19 +9,19 @@ namespace Milena.Broker.Handlers;
 public sealed class DescribeClusterHandler(BrokerContext broker) : ApiHandler<DescribeClusterRequest>(
     ApiKey.DescribeCluster, new(0, 2), [new(Operation.Describe, ResourceType.Cluster)])
 {
-    private const sbyte Brokers = 1;
-    private const sbyte Controllers = 2;
+    private const sbyte BrokerEndpointType = 1;
+    private const sbyte ControllerEndpointType = 2;
     private const short FencedBrokersVersion = 2;
 
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeClusterRequest request)
     {
-        if (request.EndpointType != Brokers)
+        if (request.EndpointType != BrokerEndpointType)
         {
             return ResponseTo(new DescribeClusterResponse
             {
-                ErrorCode = request.EndpointType == Controllers ? ErrorCode.MismatchedEndpointType : ErrorCode.UnsupportedEndpointType,
+                ErrorCode = request.EndpointType == ControllerEndpointType ? ErrorCode.MismatchedEndpointType : ErrorCode.UnsupportedEndpointType,
                 ErrorMessage = "This listener serves brokers.",
-                EndpointType = Brokers,
+                EndpointType = BrokerEndpointType,
             });
         }
 
@@ -95,7 +95,7 @@ public sealed class DescribeTopicPartitionsHandler(BrokerContext broker) : ApiHa
             }
 
             var firstPartition = cursor?.TopicName == name ? cursor.PartitionIndex : 0;
-            var described = Describe(describer, name, firstPartition, remainingPartitions, out var nextPartition);
+            var described = DescribeTopicPage(describer, name, firstPartition, remainingPartitions, out var nextPartition);
             described.TopicAuthorizedOperations = context.AuthorizedOperations(Resource.Topic(name));
             response.Topics.Add(described);
             remainingPartitions -= described.Partitions.Count;
@@ -114,7 +114,7 @@ public sealed class DescribeTopicPartitionsHandler(BrokerContext broker) : ApiHa
         return ResponseTo(response);
     }
 
-    private DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic Describe(
+    private DescribeTopicPartitionsResponse.DescribeTopicPartitionsResponseTopic DescribeTopicPage(
         TopicDescriber describer, string name, int firstPartition, int limit, out int? nextPartition)
     {
         nextPartition = null;

@@ -23,13 +23,13 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
     {
         var response = new DescribeConfigsResponse
         {
-            Results = [.. request.Resources.Select(resource => Describe(context, resource, request))]
+            Results = [.. request.Resources.Select(resource => DescribeResource(context, resource, request))]
         };
         await ReportConfigs.AddAsync(broker, context, request, response);
         return response;
     }
 
-    private DescribeConfigsResponse.DescribeConfigsResult Describe(
+    private DescribeConfigsResponse.DescribeConfigsResult DescribeResource(
         RequestContext context, DescribeConfigsRequest.DescribeConfigsResource resource, DescribeConfigsRequest request)
     {
         var result = new DescribeConfigsResponse.DescribeConfigsResult { ResourceType = resource.ResourceType, ResourceName = resource.ResourceName };
@@ -48,7 +48,7 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
         }
 
         var target = new ConfigResource((ConfigResourceType)resource.ResourceType, resource.ResourceName);
-        var (error, message) = Check(target);
+        var (error, message) = ValidateResource(target);
         if (error != ErrorCode.None)
         {
             result.ErrorCode = error;
@@ -59,7 +59,7 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
         var configs = ResolveConfigs(target)
             .Where(config => IsRequested(config, resource.ConfigurationKeys))
             .OrderBy(config => config.Definition.Name, StringComparer.Ordinal);
-        result.Configs.AddRange(configs.Select(config => Describe(config, target.Type, request)));
+        result.Configs.AddRange(configs.Select(config => DescribeConfig(config, target.Type, request)));
         return result;
     }
 
@@ -73,10 +73,10 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
             { Type: ConfigResourceType.ClientMetrics } =>
                 SettingTable.ClientMetrics.All.Select(definition => broker.Configs.ClientMetrics(image, target.Name, definition)),
             { Type: ConfigResourceType.BrokerLogger } => LoggerConfigs.Describe(broker.LogLevels!),
-            { Name: "" } => image.ConfigOf(ConfigResource.AllBrokers).Select(config => DefaultOfAllBrokers(config.Key, config.Value)),
-            _ => SettingTable.Broker.All.Concat(Temporary(image, target))
+            { Name: "" } => image.ConfigOf(ConfigResource.AllBrokers).Select(config => ResolveClusterDefault(config.Key, config.Value)),
+            _ => SettingTable.Broker.All.Concat(GetTemporarySettings(image, target))
                 .Select(definition => broker.Configs.Broker(image, definition))
-                .Concat(LeftTierStoreOf(broker)),
+                .Concat(DescribeLeftTierStore(broker)),
         };
     }
 
@@ -96,7 +96,7 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
         return config.Source != ConfigSource.Default && !TopicSettingRules.Unlisted.Contains(definition.Name);
     }
 
-    private (ErrorCode Error, string? Message) Check(ConfigResource target) => target.Type switch
+    private (ErrorCode Error, string? Message) ValidateResource(ConfigResource target) => target.Type switch
     {
         ConfigResourceType.Topic => ValidateTopicName(target.Name),
         ConfigResourceType.Broker => ValidateBrokerName(target.Name),
@@ -136,13 +136,13 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
         return (ErrorCode.InvalidRequest, message);
     }
 
-    private static IEnumerable<SettingDefinition> Temporary(MetadataImage image, ConfigResource target) =>
+    private static IEnumerable<SettingDefinition> GetTemporarySettings(MetadataImage image, ConfigResource target) =>
         image.ConfigOf(target).Keys.Union(image.ConfigOf(ConfigResource.AllBrokers).Keys)
             .Where(DynamicBrokerSettings.IsTemporary)
             .Select(name => DynamicBrokerSettings.Find(name)!);
 
     /// <summary>Reported only to clients that ask for it by name, like all defaults that Kafka does not have.</summary>
-    private static IEnumerable<ResolvedConfig> LeftTierStoreOf(BrokerContext broker)
+    private static IEnumerable<ResolvedConfig> DescribeLeftTierStore(BrokerContext broker)
     {
         if (broker.LeftTierStore() is not { } location)
         {
@@ -154,13 +154,13 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
     }
 
     /// <summary>A setting that only a later version knows is reported as a secret, which it may be.</summary>
-    private static ResolvedConfig DefaultOfAllBrokers(string name, string value) => new(
+    private static ResolvedConfig ResolveClusterDefault(string name, string value) => new(
         DynamicBrokerSettings.Find(name) ?? new SettingDefinition(name, SettingType.Password, null, "", []),
         value,
         ConfigSource.DynamicDefaultBroker,
         [new ConfigSynonym(name, value, ConfigSource.DynamicDefaultBroker)]);
 
-    private static DescribeConfigsResponse.DescribeConfigsResourceResult Describe(
+    private static DescribeConfigsResponse.DescribeConfigsResourceResult DescribeConfig(
         ResolvedConfig config, ConfigResourceType type, DescribeConfigsRequest request)
     {
         var name = config.Definition.Name;
@@ -173,7 +173,7 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
             ConfigSource = (sbyte)config.Source,
             IsSensitive = config.Definition.IsSensitive,
             ConfigType = (sbyte)config.Definition.Type,
-            Documentation = request.IncludeDocumentation ? DocumentationOf(config, type) : null,
+            Documentation = request.IncludeDocumentation ? FindDocumentation(config, type) : null,
             Synonyms = [],
         };
         if (request.IncludeSynonyms)
@@ -192,7 +192,7 @@ public sealed class DescribeConfigsHandler(BrokerContext broker) : ApiHandler<De
         definition.IsSensitive || value is null ? null : definition.Spell(value);
 
     /// <summary>If a value has no effect, the text says only that: <c>milena config set</c> takes its beginning for a warning.</summary>
-    private static string? DocumentationOf(ResolvedConfig config, ConfigResourceType type)
+    private static string? FindDocumentation(ResolvedConfig config, ConfigResourceType type)
     {
         string? FindDescription(SettingTable table) => SettingDescriptions.Find(table, config.Definition.Name)?.ToString();
         return type switch
@@ -213,7 +213,7 @@ public sealed class ListConfigResourcesHandler(BrokerContext broker) : GuardedAp
     /// <summary>Earlier versions list only client metrics (KIP-714).</summary>
     private const short TypesVersion = 1;
 
-    private static readonly ConfigResourceType[] Types =
+    private static readonly ConfigResourceType[] SupportedTypes =
         [
             ConfigResourceType.Topic,
             ConfigResourceType.Broker,
@@ -225,7 +225,7 @@ public sealed class ListConfigResourcesHandler(BrokerContext broker) : GuardedAp
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ListConfigResourcesRequest request)
     {
         var requestedTypes = GetRequestedTypes(request, context.ApiVersion);
-        if (requestedTypes.Except(Types).Any())
+        if (requestedTypes.Except(SupportedTypes).Any())
         {
             return ResponseTo(new ListConfigResourcesResponse { ErrorCode = ErrorCode.UnsupportedVersion });
         }
@@ -235,7 +235,7 @@ public sealed class ListConfigResourcesHandler(BrokerContext broker) : GuardedAp
         var response = new ListConfigResourcesResponse();
         foreach (var type in requestedTypes)
         {
-            foreach (var name in NamesOf(image, type, listener))
+            foreach (var name in ListResourceNames(image, type, listener))
             {
                 response.ConfigResources.Add(new() { ResourceName = name, ResourceType = (sbyte)type });
             }
@@ -253,7 +253,7 @@ public sealed class ListConfigResourcesHandler(BrokerContext broker) : GuardedAp
 
         if (request.ResourceTypes.Count == 0)
         {
-            return Types;
+            return SupportedTypes;
         }
 
         return [.. request.ResourceTypes.Select(type => (ConfigResourceType)type).Distinct()];
@@ -262,7 +262,7 @@ public sealed class ListConfigResourcesHandler(BrokerContext broker) : GuardedAp
     protected override IResponseMessage Reject(ListConfigResourcesRequest request, short version, ErrorCode error) =>
         new ListConfigResourcesResponse { ErrorCode = error };
 
-    private static IEnumerable<string> NamesOf(MetadataImage image, ConfigResourceType type, string listener) => type switch
+    private static IEnumerable<string> ListResourceNames(MetadataImage image, ConfigResourceType type, string listener) => type switch
     {
         ConfigResourceType.Topic => image.TopicsByName.Keys,
         ConfigResourceType.Broker or ConfigResourceType.BrokerLogger =>
@@ -291,7 +291,7 @@ public sealed class IncrementalAlterConfigsHandler(BrokerContext broker) : ApiHa
         }
 
         var (response, error) = await ControllerCalls.RequestAsync(broker, forwarded, timeoutMs: 0);
-        var forwardedResults = response?.Responses ?? forwarded.Resources.ConvertAll(resource => Result(resource, error));
+        var forwardedResults = response?.Responses ?? forwarded.Resources.ConvertAll(resource => CreateResourceResult(resource, error));
         return new IncrementalAlterConfigsResponse { Responses = CordonChecks.Merge(localResults, forwardedResults) };
     }
 
@@ -302,13 +302,13 @@ public sealed class IncrementalAlterConfigsHandler(BrokerContext broker) : ApiHa
         var rejection = context.Check(Operation.AlterConfigs, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName));
         if (rejection != ErrorCode.None)
         {
-            return Result(resource, rejection, RequestAuthorization.Explain(rejection));
+            return CreateResourceResult(resource, rejection, RequestAuthorization.Explain(rejection));
         }
 
         if ((ConfigResourceType)resource.ResourceType == ConfigResourceType.BrokerLogger)
         {
             var (error, message) = LoggerConfigs.Alter(broker, resource, validateOnly);
-            return Result(resource, error, message);
+            return CreateResourceResult(resource, error, message);
         }
 
         var reason = resource.Configs
@@ -316,10 +316,10 @@ public sealed class IncrementalAlterConfigsHandler(BrokerContext broker) : ApiHa
             .Select(config => CordonChecks.Validate(broker, resource.ResourceType, resource.ResourceName, config.ConfigOperation, config.Value))
             .FirstOrDefault(cordonError => cordonError is not null);
         reason ??= BrokerSettingChecks.Check(broker, context, resource);
-        return reason is null ? null : Result(resource, ErrorCode.InvalidRequest, reason);
+        return reason is null ? null : CreateResourceResult(resource, ErrorCode.InvalidRequest, reason);
     }
 
-    private static IncrementalAlterConfigsResponse.AlterConfigsResourceResponse Result(
+    private static IncrementalAlterConfigsResponse.AlterConfigsResourceResponse CreateResourceResult(
         IncrementalAlterConfigsRequest.AlterConfigsResource resource, ErrorCode error, string? reason = null) => new()
         {
             ResourceType = resource.ResourceType,
@@ -335,24 +335,24 @@ public sealed class AlterConfigsHandler(BrokerContext broker) : ApiHandler<Alter
 {
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AlterConfigsRequest request)
     {
-        var rejected = request.Resources.ConvertAll(resource => Validate(context, resource));
+        var rejected = request.Resources.ConvertAll(resource => ValidateResource(context, resource));
         var forwarded = new AlterConfigsRequest
         {
             Resources = [.. request.Resources.Where((_, index) => rejected[index] is null)],
             ValidateOnly = request.ValidateOnly
         };
         var (response, error) = await ControllerCalls.RequestAsync(broker, forwarded, timeoutMs: 0);
-        var forwardedResults = response?.Responses ?? forwarded.Resources.ConvertAll(resource => Result(resource, error));
+        var forwardedResults = response?.Responses ?? forwarded.Resources.ConvertAll(resource => CreateResourceResult(resource, error));
         return new AlterConfigsResponse { Responses = CordonChecks.Merge(rejected, forwardedResults) };
     }
 
     /// <returns>Null if the controller decides.</returns>
-    private AlterConfigsResponse.AlterConfigsResourceResponse? Validate(RequestContext context, AlterConfigsRequest.AlterConfigsResource resource)
+    private AlterConfigsResponse.AlterConfigsResourceResponse? ValidateResource(RequestContext context, AlterConfigsRequest.AlterConfigsResource resource)
     {
         var rejection = context.Check(Operation.AlterConfigs, ConfigAccess.ResourceOf(resource.ResourceType, resource.ResourceName));
         if (rejection != ErrorCode.None)
         {
-            return Result(resource, rejection, RequestAuthorization.Explain(rejection));
+            return CreateResourceResult(resource, rejection, RequestAuthorization.Explain(rejection));
         }
 
         var settingError = BrokerSettingChecks.Check(broker, context, resource);
@@ -361,10 +361,10 @@ public sealed class AlterConfigsHandler(BrokerContext broker) : ApiHandler<Alter
             .Select(config => CordonChecks.Validate(broker, resource.ResourceType, resource.ResourceName, CordonChecks.Set, config.Value))
             .FirstOrDefault(error => error is not null);
         var message = cordonError ?? settingError;
-        return message is null ? null : Result(resource, ErrorCode.InvalidRequest, message);
+        return message is null ? null : CreateResourceResult(resource, ErrorCode.InvalidRequest, message);
     }
 
-    private static AlterConfigsResponse.AlterConfigsResourceResponse Result(
+    private static AlterConfigsResponse.AlterConfigsResourceResponse CreateResourceResult(
         AlterConfigsRequest.AlterConfigsResource resource, ErrorCode error, string? reason = null) => new()
         {
             ResourceType = resource.ResourceType,

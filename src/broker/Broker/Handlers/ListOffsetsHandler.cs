@@ -22,7 +22,7 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
     private const sbyte ReadCommittedLevel = 1;
 
     /// <summary>A consumer sees only committed records. A debugging consumer (-2) sees the whole log.</summary>
-    private const int Consumer = -1;
+    private const int ConsumerReplicaId = -1;
 
     private readonly TieredOffsets _tiered = new(broker);
 
@@ -43,7 +43,7 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
                 }
                 else if (!duplicates.Contains((topic.Name, partition.PartitionIndex)))
                 {
-                    topicResponse.Partitions.Add(TryFind(request, topic.Name, partition, context.ApiVersion, tieredLookups));
+                    topicResponse.Partitions.Add(LookUpPartition(request, topic.Name, partition, context.ApiVersion, tieredLookups));
                 }
                 else if (topicResponse.Partitions.TrueForAll(result => result.PartitionIndex != partition.PartitionIndex))
                 {
@@ -56,7 +56,7 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
 
         if (tieredLookups.Count > 0)
         {
-            await _tiered.AllAsync(tieredLookups, request.TimeoutMs);
+            await _tiered.RunLookupsAsync(tieredLookups, request.TimeoutMs);
         }
 
         return response;
@@ -71,21 +71,21 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
             .ToHashSet();
 
     /// <param name="tieredLookups">Collects the lookups in the tiered storage that must still complete the response.</param>
-    private ListOffsetsResponse.ListOffsetsPartitionResponse TryFind(
+    private ListOffsetsResponse.ListOffsetsPartitionResponse LookUpPartition(
         ListOffsetsRequest request, string topic, ListOffsetsRequest.ListOffsetsPartition partition, short version,
         List<Func<CancellationToken, Task>> tieredLookups)
     {
         try
         {
-            var response = Find(request, topic, partition, version, out var replica);
+            var response = FindLocalOffset(request, topic, partition, version, out var replica);
             if (version < LeaderEpochVersion)
             {
                 response.LeaderEpoch = -1;
             }
 
-            if (request.ReplicaId == Consumer && replica is { Log.Settings.RemoteStorageEnable: true })
+            if (request.ReplicaId == ConsumerReplicaId && replica is { Log.Settings.RemoteStorageEnable: true })
             {
-                tieredLookups.Add(cancellationToken => AddTieredAsync(replica, partition.Timestamp, response, version, cancellationToken));
+                tieredLookups.Add(cancellationToken => AddTieredOffsetAsync(replica, partition.Timestamp, response, version, cancellationToken));
             }
 
             return response;
@@ -96,7 +96,7 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
         }
     }
 
-    private async Task AddTieredAsync(
+    private async Task AddTieredOffsetAsync(
         Replica replica, long timestamp, ListOffsetsResponse.ListOffsetsPartitionResponse response, short version,
         CancellationToken cancellationToken)
     {
@@ -105,7 +105,7 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
             response.Offset = -1;
             response.Timestamp = -1;
             response.LeaderEpoch = -1;
-            response.ErrorCode = NotAvailable(version);
+            response.ErrorCode = GetNotAvailableError(version);
         }
 
         if (version < LeaderEpochVersion)
@@ -115,12 +115,12 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
     }
 
     /// <param name="replica">Null where the response is an error that has nothing to do with what the partition holds.</param>
-    private ListOffsetsResponse.ListOffsetsPartitionResponse Find(
+    private ListOffsetsResponse.ListOffsetsPartitionResponse FindLocalOffset(
         ListOffsetsRequest request, string topic, ListOffsetsRequest.ListOffsetsPartition partition, short version, out Replica? replica)
     {
         var response = new ListOffsetsResponse.ListOffsetsPartitionResponse { PartitionIndex = partition.PartitionIndex };
         replica = null;
-        if (!IsServed(partition.Timestamp, version))
+        if (!IsTimestampSupported(partition.Timestamp, version))
         {
             response.ErrorCode = ErrorCode.UnsupportedVersion;
             return response;
@@ -138,11 +138,11 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
         var end = GetReadableEndOffset(request, replica, log);
         // Compare the high watermark, not the last stable offset: an open transaction from an earlier epoch holds back the end for read_committed
         // clients, but that end is still known.
-        var isHighWatermarkStale = request.ReplicaId == Consumer && replica.HighWatermark < EpochStartOf(replica);
+        var isHighWatermarkStale = request.ReplicaId == ConsumerReplicaId && replica.HighWatermark < GetEpochStartOffset(replica);
         switch (partition.Timestamp)
         {
             case Latest when isHighWatermarkStale:
-                response.ErrorCode = NotAvailable(version);
+                response.ErrorCode = GetNotAvailableError(version);
                 break;
             case Latest:
                 response.Offset = end;
@@ -167,7 +167,7 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
                 }
                 else if (isHighWatermarkStale)
                 {
-                    response.ErrorCode = NotAvailable(version);
+                    response.ErrorCode = GetNotAvailableError(version);
                 }
 
                 break;
@@ -178,7 +178,7 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
 
     private static long GetReadableEndOffset(ListOffsetsRequest request, Replica replica, Log log)
     {
-        if (request.ReplicaId != Consumer)
+        if (request.ReplicaId != ConsumerReplicaId)
         {
             return log.LogEndOffset;
         }
@@ -190,7 +190,7 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
     /// The start offset of the leader's epoch. A new leader does not know at once how far its predecessor had committed. Until its high watermark
     /// reaches this offset, it could report an end before one that the client got earlier (KIP-207).
     /// </summary>
-    private static long EpochStartOf(Replica replica)
+    private static long GetEpochStartOffset(Replica replica)
     {
         if (replica.History.Epochs.Starts is [.., var last] && last.Epoch == replica.Leadership.Epoch)
         {
@@ -200,10 +200,10 @@ public sealed class ListOffsetsHandler(BrokerContext broker) : ApiHandler<ListOf
         return 0;
     }
 
-    private static ErrorCode NotAvailable(short version) =>
+    private static ErrorCode GetNotAvailableError(short version) =>
         version >= OffsetNotAvailableVersion ? ErrorCode.OffsetNotAvailable : ErrorCode.LeaderNotAvailable;
 
-    private static bool IsServed(long timestamp, short version) => timestamp switch
+    private static bool IsTimestampSupported(long timestamp, short version) => timestamp switch
     {
         >= Earliest => true,
         MaxTimestamp => version >= 7,

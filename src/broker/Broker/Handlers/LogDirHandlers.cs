@@ -19,10 +19,10 @@ public sealed class DescribeLogDirsHandler(BrokerContext broker) : GuardedApiHan
         var directories = broker.Replicas.LogDirectories;
         var cordoned = broker.Replicas.CordonedDirectories;
         var response = new DescribeLogDirsResponse();
-        response.Results.AddRange(directories.Failures.Select(failure => Failed(failure.Key)));
+        response.Results.AddRange(directories.Failures.Select(failure => DescribeFailedDirectory(failure.Key)));
         foreach (var directory in directories.All.Where(directory => !directories.IsOffline(directory.FullPath)))
         {
-            response.Results.Add(Describe(directory, partitionFilter, cordoned.Contains(directory.FullPath)));
+            response.Results.Add(DescribeDirectory(directory, partitionFilter, cordoned.Contains(directory.FullPath)));
         }
 
         return ResponseTo(response);
@@ -31,15 +31,15 @@ public sealed class DescribeLogDirsHandler(BrokerContext broker) : GuardedApiHan
     protected override IResponseMessage Reject(DescribeLogDirsRequest request, short version, ErrorCode error) =>
         new DescribeLogDirsResponse { ErrorCode = error };
 
-    private static DescribeLogDirsResponse.DescribeLogDirsResult Failed(string path) =>
+    private static DescribeLogDirsResponse.DescribeLogDirsResult DescribeFailedDirectory(string path) =>
         new() { LogDir = path, ErrorCode = ErrorCode.KafkaStorageError };
 
-    private DescribeLogDirsResponse.DescribeLogDirsResult Describe(LogDirectory directory, HashSet<TopicPartition>? partitionFilter, bool isCordoned)
+    private DescribeLogDirsResponse.DescribeLogDirsResult DescribeDirectory(LogDirectory directory, HashSet<TopicPartition>? partitionFilter, bool isCordoned)
     {
         try
         {
             var (total, usable) = directory.Space();
-            var partitions = CurrentLogs(directory).Concat(FutureLogs(directory))
+            var partitions = DescribeCurrentLogs(directory).Concat(DescribeFutureLogs(directory))
                 .Where(log => partitionFilter is null || partitionFilter.Contains(log.Partition));
             var topics = partitions
                 .GroupBy(entry => entry.Partition.Topic)
@@ -60,11 +60,11 @@ public sealed class DescribeLogDirsHandler(BrokerContext broker) : GuardedApiHan
         catch (LogIOException)
         {
             // The directory has just failed, and the failure is already reported.
-            return Failed(directory.FullPath);
+            return DescribeFailedDirectory(directory.FullPath);
         }
     }
 
-    private IEnumerable<(TopicPartition Partition, DescribeLogDirsResponse.DescribeLogDirsPartition Described)> CurrentLogs(LogDirectory directory) =>
+    private IEnumerable<(TopicPartition Partition, DescribeLogDirsResponse.DescribeLogDirsPartition Described)> DescribeCurrentLogs(LogDirectory directory) =>
         from replica in broker.Replicas.Directory.All
         let log = replica.Log
         where Path.GetDirectoryName(log.Folder) == directory.FullPath
@@ -75,7 +75,7 @@ public sealed class DescribeLogDirsHandler(BrokerContext broker) : GuardedApiHan
             OffsetLag = Math.Max(0, replica.HighWatermark - log.LogEndOffset),
         });
 
-    private IEnumerable<(TopicPartition Partition, DescribeLogDirsResponse.DescribeLogDirsPartition Described)> FutureLogs(LogDirectory directory) =>
+    private IEnumerable<(TopicPartition Partition, DescribeLogDirsResponse.DescribeLogDirsPartition Described)> DescribeFutureLogs(LogDirectory directory) =>
         from future in directory.Futures
         let present = broker.Replicas.Find(future.Key)
         where present is not null
@@ -95,13 +95,13 @@ public sealed class AlterReplicaLogDirsHandler(BrokerContext broker) : GuardedAp
     ApiKey.AlterReplicaLogDirs, new(1, 2), [new(Operation.Alter, ResourceType.Cluster)])
 {
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AlterReplicaLogDirsRequest request) =>
-        ResponseTo(Respond(request, broker.Replicas.MoveReplica));
+        ResponseTo(MoveReplicas(request, broker.Replicas.MoveReplica));
 
     protected override IResponseMessage Reject(AlterReplicaLogDirsRequest request, short version, ErrorCode error) =>
-        Respond(request, (_, _) => error);
+        MoveReplicas(request, (_, _) => error);
 
     /// <param name="move">Starts moving a partition to the directory with the given path, and returns the result.</param>
-    private static AlterReplicaLogDirsResponse Respond(AlterReplicaLogDirsRequest request, Func<TopicPartition, string, ErrorCode> move)
+    private static AlterReplicaLogDirsResponse MoveReplicas(AlterReplicaLogDirsRequest request, Func<TopicPartition, string, ErrorCode> move)
     {
         var results =
             from directory in request.Dirs

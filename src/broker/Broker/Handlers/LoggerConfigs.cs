@@ -14,7 +14,7 @@ internal static class LoggerConfigs
     private const sbyte Delete = 1;
 
     /// <summary>Kafka's names, indexed by <see cref="LogLevel"/>.</summary>
-    private static readonly string[] Names = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL", "OFF"];
+    private static readonly string[] LevelNames = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL", "OFF"];
 
     public static (ErrorCode Error, string? Message) Check(BrokerContext broker, string resource)
     {
@@ -36,7 +36,7 @@ internal static class LoggerConfigs
         foreach (var (name, logger) in levels.All)
         {
             var definition = new SettingDefinition(name, SettingType.String, null, "", []);
-            yield return new ResolvedConfig(definition, Names[(int)logger.Level], ConfigSource.DynamicBrokerLogger, []);
+            yield return new ResolvedConfig(definition, LevelNames[(int)logger.Level], ConfigSource.DynamicBrokerLogger, []);
         }
     }
 
@@ -68,10 +68,10 @@ internal static class LoggerConfigs
                 return (ErrorCode.InvalidRequest, "The level of the root logger cannot be deleted.");
             }
 
-            var level = Array.IndexOf(Names, config.Value);
+            var level = Array.IndexOf(LevelNames, config.Value);
             if (config.ConfigOperation == Set && level < 0)
             {
-                return (ErrorCode.InvalidConfig, $"'{config.Value}' is no level for {config.Name}: it takes one of {string.Join(", ", Names)}.");
+                return (ErrorCode.InvalidConfig, $"'{config.Value}' is no level for {config.Name}: it takes one of {string.Join(", ", LevelNames)}.");
             }
 
             LogLevel? newLevel = config.ConfigOperation == Set ? (LogLevel)level : null;

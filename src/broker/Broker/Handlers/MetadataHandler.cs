@@ -41,7 +41,7 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
         // Version 0 knows no null list: there an empty one asks for all topics, later it asks for none.
         var isLegacyWildcard = context.ApiVersion == 0 && request.Topics is [];
         var wantsAll = request.Topics is null || isLegacyWildcard;
-        var creationErrors = wantsAll ? NoErrors : await CreateMissingAsync(context, request);
+        var creationErrors = wantsAll ? NoErrors : await CreateMissingTopicsAsync(context, request);
         var outages = request.Topics is { Count: > 0 } ? broker.Replicas.LeaderOutages : [];
         foreach (var outage in outages)
         {
@@ -73,7 +73,7 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
         }
         else
         {
-            response.Topics.AddRange(request.Topics!.Select(topic => Describe(describer, image, topic, creationErrors, context)));
+            response.Topics.AddRange(request.Topics!.Select(topic => DescribeRequestedTopic(describer, image, topic, creationErrors, context)));
         }
 
         AddAuthorizedOperations(context, request, response);
@@ -88,16 +88,16 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
     private async Task WaitForFailoverAsync(LeaderOutage outage, List<MetadataRequest.MetadataRequestTopic> topics)
     {
         var change = broker.Metadata.NextChange();
-        while (outage.IsOngoing && topics.Exists(topic => Leads(outage.Leader, Find(broker.Image, topic))))
+        while (outage.IsOngoing && topics.Exists(topic => IsLeaderOfAnyPartition(outage.Leader, FindRequestedTopic(broker.Image, topic))))
         {
             await outage.WaitAsync(change);
             change = broker.Metadata.NextChange();
         }
     }
 
-    private static bool Leads(int brokerId, TopicImage? topic) => topic?.Partitions.Any(partition => partition.Leader == brokerId) == true;
+    private static bool IsLeaderOfAnyPartition(int brokerId, TopicImage? topic) => topic?.Partitions.Any(partition => partition.Leader == brokerId) == true;
 
-    private static TopicImage? Find(MetadataImage image, MetadataRequest.MetadataRequestTopic requested) =>
+    private static TopicImage? FindRequestedTopic(MetadataImage image, MetadataRequest.MetadataRequestTopic requested) =>
         requested.TopicId != Guid.Empty ? image.FindTopic(requested.TopicId) : image.FindTopic(requested.Name ?? "");
 
     private static void AddAuthorizedOperations(RequestContext context, MetadataRequest request, MetadataResponse response)
@@ -120,7 +120,7 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
 
     private static readonly IReadOnlyDictionary<string, ErrorCode> NoErrors = new Dictionary<string, ErrorCode>();
 
-    private async ValueTask<IReadOnlyDictionary<string, ErrorCode>> CreateMissingAsync(RequestContext context, MetadataRequest request)
+    private async ValueTask<IReadOnlyDictionary<string, ErrorCode>> CreateMissingTopicsAsync(RequestContext context, MetadataRequest request)
     {
         var hasClientOptedOut = context.ApiVersion >= AutoCreationFlagVersion && !request.AllowAutoTopicCreation;
         if (hasClientOptedOut || !autoCreation.Enabled)
@@ -150,7 +150,7 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
         return created.Concat(denials).ToDictionary();
     }
 
-    private static MetadataResponse.MetadataResponseTopic Describe(
+    private static MetadataResponse.MetadataResponseTopic DescribeRequestedTopic(
         TopicDescriber describer,
         MetadataImage image,
         MetadataRequest.MetadataRequestTopic requested,
@@ -159,7 +159,7 @@ public sealed class MetadataHandler(BrokerContext broker, TopicAutoCreation auto
     {
         var version = context.ApiVersion;
         var byId = requested.TopicId != Guid.Empty;
-        var topic = Find(image, requested);
+        var topic = FindRequestedTopic(image, requested);
         var isNameKnown = topic is not null || !byId;
         if (isNameKnown && !context.Allows(Operation.Describe, Resource.Topic(topic?.Name ?? requested.Name ?? "")))
         {

@@ -12,8 +12,8 @@ internal sealed class MutationQuota(BrokerContext broker, RequestContext context
 {
     public const string Exceeded = "The client has used up its quota of changes to partitions (controller_mutation_rate).";
 
-    private readonly Dictionary<string, long> _charged = [];
-    private bool _mustPause;
+    private readonly Dictionary<string, long> _chargedPartitionsByTopic = [];
+    private bool _mustThrottle;
 
     /// <summary>Charges the topics of a list, and takes out those for which the client has no quota left.</summary>
     /// <returns>What was taken out.</returns>
@@ -24,7 +24,7 @@ internal sealed class MutationQuota(BrokerContext broker, RequestContext context
             return [];
         }
 
-        var rejected = topics.FindAll(topic => !TryCharge(nameOf(topic), partitionsOf(topic)));
+        var rejected = topics.FindAll(topic => !TryChargeTopic(nameOf(topic), partitionsOf(topic)));
         topics.RemoveAll(rejected.Contains);
         return rejected;
     }
@@ -33,25 +33,25 @@ internal sealed class MutationQuota(BrokerContext broker, RequestContext context
     public void RefundIfRefused(string topic, ErrorCode result)
     {
         var isRefused = result is not (ErrorCode.None or ErrorCode.RequestTimedOut or ErrorCode.NotController);
-        if (isRefused && _charged.Remove(topic, out var partitions))
+        if (isRefused && _chargedPartitionsByTopic.Remove(topic, out var partitions))
         {
-            Charge(-partitions);
+            ChargePartitions(-partitions);
         }
     }
 
     public int GetThrottleTimeMs()
     {
-        if (!_mustPause)
+        if (!_mustThrottle)
         {
             return 0;
         }
 
         // A charge of zero only reads the current throttle time.
-        var throttleTime = Charge(partitions: 0);
+        var throttleTime = ChargePartitions(partitions: 0);
         return (int)Math.Ceiling(throttleTime.TotalMilliseconds);
     }
 
-    private bool TryCharge(string topic, int partitions)
+    private bool TryChargeTopic(string topic, int partitions)
     {
         if (partitions == 0)
         {
@@ -61,18 +61,18 @@ internal sealed class MutationQuota(BrokerContext broker, RequestContext context
         var principal = context.Connection.Principal;
         if (context.ApiVersion < strictFrom)
         {
-            _mustPause = Charge(partitions) > TimeSpan.Zero;
+            _mustThrottle = ChargePartitions(partitions) > TimeSpan.Zero;
         }
         else if (broker.MutationQuotas.TryTake(QuotaKeys.ControllerMutationRate, principal, context.ClientId, partitions) > TimeSpan.Zero)
         {
-            _mustPause = true;
+            _mustThrottle = true;
             return false;
         }
 
-        _charged[topic] = _charged.GetValueOrDefault(topic) + partitions;
+        _chargedPartitionsByTopic[topic] = _chargedPartitionsByTopic.GetValueOrDefault(topic) + partitions;
         return true;
     }
 
-    private TimeSpan Charge(long partitions) =>
+    private TimeSpan ChargePartitions(long partitions) =>
         broker.MutationQuotas.Take(QuotaKeys.ControllerMutationRate, context.Connection.Principal, context.ClientId, partitions);
 }

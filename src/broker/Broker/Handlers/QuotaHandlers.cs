@@ -16,14 +16,14 @@ public sealed class DescribeClientQuotasHandler(BrokerContext broker) : GuardedA
 
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeClientQuotasRequest request)
     {
-        var (error, message) = Check(request.Components);
+        var (error, message) = ValidateFilter(request.Components);
         if (error != ErrorCode.None)
         {
             return ResponseTo(new DescribeClientQuotasResponse { ErrorCode = error, ErrorMessage = ErrorText.Clip(message), Entries = null });
         }
 
         var entries = broker.Image.Access.Quotas
-            .Where(quota => Matches(request, quota.Key))
+            .Where(quota => MatchesFilter(request, quota.Key))
             .OrderBy(quota => quota.Key.ToString(), StringComparer.Ordinal)
             .Select(quota => DescribeEntity(quota.Key, quota.Value));
         return ResponseTo(new DescribeClientQuotasResponse { Entries = [.. entries] });
@@ -49,7 +49,7 @@ public sealed class DescribeClientQuotasHandler(BrokerContext broker) : GuardedA
     protected override IResponseMessage Reject(DescribeClientQuotasRequest request, short version, ErrorCode error) =>
         new DescribeClientQuotasResponse { ErrorCode = error, ErrorMessage = RequestAuthorization.Explain(error), Entries = null };
 
-    private static bool Matches(DescribeClientQuotasRequest request, QuotaEntity entity)
+    private static bool MatchesFilter(DescribeClientQuotasRequest request, QuotaEntity entity)
     {
         var parts = entity.Parts.ToDictionary(part => part.Type, part => part.Name);
         if (request.Strict && parts.Count != request.Components.Count)
@@ -73,7 +73,7 @@ public sealed class DescribeClientQuotasHandler(BrokerContext broker) : GuardedA
         return true;
     }
 
-    private static (ErrorCode Error, string? Message) Check(List<DescribeClientQuotasRequest.ComponentData> components)
+    private static (ErrorCode Error, string? Message) ValidateFilter(List<DescribeClientQuotasRequest.ComponentData> components)
     {
         foreach (var component in components)
         {

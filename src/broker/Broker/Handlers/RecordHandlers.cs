@@ -13,7 +13,7 @@ namespace Milena.Broker.Handlers;
 public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<DeleteRecordsRequest>(
     ApiKey.DeleteRecords, new(0, 2), [new(Operation.Delete, ResourceType.Topic)])
 {
-    private const long Unknown = -1;
+    private const long UnknownOffset = -1;
 
     /// <param name="Local">For the leader's own deletion. The request's timeout does not limit that, as in Kafka.</param>
     /// <param name="Followers">The request's timeout.</param>
@@ -42,7 +42,7 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
                     {
                         PartitionIndex = partition.PartitionIndex,
                         ErrorCode = error,
-                        LowWatermark = Unknown,
+                        LowWatermark = UnknownOffset,
                     }),
                 });
                 continue;
@@ -50,7 +50,7 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
 
             // Delete in parallel, because all partitions wait for the same followers.
             var results = await Task.WhenAll(topic.Partitions.Select(
-                partition => DeleteAsync(new TopicPartition(topic.Name, partition.PartitionIndex), partition.Offset, timeouts)));
+                partition => DeleteFromPartitionAsync(new TopicPartition(topic.Name, partition.PartitionIndex), partition.Offset, timeouts)));
             response.Topics.Add(new() { Name = topic.Name, Partitions = [.. results] });
         }
 
@@ -63,38 +63,38 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
         using var timeout = new CancellationTokenSource(TimeSpan.FromMilliseconds(Math.Max(1, timeoutMs)), broker.Time);
         using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(timeout.Token, closed);
         var timeouts = new Timeouts(cancellation.Token, cancellation.Token, cancellation.Token);
-        var result = await DeleteEverywhereAsync(leader, offset, timeouts);
+        var result = await DeleteOnAllReplicasAsync(leader, offset, timeouts);
         return result.Error;
     }
 
-    private async Task<DeleteRecordsResponse.DeleteRecordsPartitionResult> DeleteAsync(TopicPartition partition, long offset, Timeouts timeouts)
+    private async Task<DeleteRecordsResponse.DeleteRecordsPartitionResult> DeleteFromPartitionAsync(TopicPartition partition, long offset, Timeouts timeouts)
     {
-        var (error, lowWatermark) = Validate(partition, out var replica);
+        var (error, lowWatermark) = ValidateDeletion(partition, out var replica);
         if (error == ErrorCode.None)
         {
-            (error, lowWatermark) = await DeleteEverywhereAsync(replica!, offset, timeouts);
+            (error, lowWatermark) = await DeleteOnAllReplicasAsync(replica!, offset, timeouts);
         }
 
         return new() { PartitionIndex = partition.Partition, ErrorCode = error, LowWatermark = lowWatermark };
     }
 
-    private (ErrorCode Error, long LowWatermark) Validate(TopicPartition partition, out Replica? replica)
+    private (ErrorCode Error, long LowWatermark) ValidateDeletion(TopicPartition partition, out Replica? replica)
     {
         replica = null;
         if (TopicNames.IsInternal(partition.Topic))
         {
-            return (ErrorCode.InvalidTopicException, Unknown);
+            return (ErrorCode.InvalidTopicException, UnknownOffset);
         }
 
         var error = broker.FindLeader(partition, currentLeaderEpoch: -1, out replica);
         if (error != ErrorCode.None)
         {
-            return (error, Unknown);
+            return (error, UnknownOffset);
         }
 
-        if (ReadOnlyTopics.Rejects(broker.Image, partition.Topic))
+        if (ReadOnlyTopics.RejectsWrites(broker.Image, partition.Topic))
         {
-            return (ReadOnlyTopics.Error, Unknown);
+            return (ReadOnlyTopics.Error, UnknownOffset);
         }
 
         // A node without the tiered storage cannot delete there, and the records would reappear under the next leader.
@@ -102,18 +102,18 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
         var lacksStore = settings.RemoteStorageEnable && broker.Replicas.Tiers is null;
         if (settings.CleanupPolicy == CleanupPolicies.Compact || lacksStore)
         {
-            return (ErrorCode.PolicyViolation, Unknown);
+            return (ErrorCode.PolicyViolation, UnknownOffset);
         }
 
-        return (ErrorCode.None, Unknown);
+        return (ErrorCode.None, UnknownOffset);
     }
 
     /// <summary>
     /// Deletes the records and waits for all available replicas. A replica that kept them could become the leader and serve them again.
     /// </summary>
-    private async Task<(ErrorCode Error, long LowWatermark)> DeleteEverywhereAsync(Replica replica, long offset, Timeouts timeouts)
+    private async Task<(ErrorCode Error, long LowWatermark)> DeleteOnAllReplicasAsync(Replica replica, long offset, Timeouts timeouts)
     {
-        bool IsAwaited(int brokerId) => IsAvailable(replica.TopicPartition, brokerId);
+        bool IsAwaited(int brokerId) => IsReplicaAvailable(replica.TopicPartition, brokerId);
         var leaderEpoch = replica.Leadership.Epoch;
         var reply = new TaskCompletionSource<(ErrorCode Error, long LogStartOffset)>(TaskCreationOptions.RunContinuationsAsynchronously);
         replica.Actor.Tell(new ReplicaActor.MoveLogStart(offset, reply), ActorRefs.NoSender);
@@ -129,7 +129,7 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
             var targetOffset = offset < 0 ? start : offset;
             if (!await replica.WhenDeletedAsync(targetOffset, leaderEpoch, IsAwaited, timeouts.Followers))
             {
-                return (ErrorCode.NotLeaderOrFollower, Unknown);
+                return (ErrorCode.NotLeaderOrFollower, UnknownOffset);
             }
 
             if (!replica.Log.Settings.RemoteStorageEnable)
@@ -143,11 +143,11 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
         catch (TierStoreException)
         {
             // The store's watcher has logged the reason.
-            return (ErrorCode.KafkaStorageError, Unknown);
+            return (ErrorCode.KafkaStorageError, UnknownOffset);
         }
         catch (OperationCanceledException)
         {
-            var lowWatermark = replica.Log.Settings.RemoteStorageEnable ? Unknown : replica.LowWatermark(IsAwaited);
+            var lowWatermark = replica.Log.Settings.RemoteStorageEnable ? UnknownOffset : replica.LowWatermark(IsAwaited);
             return (ErrorCode.RequestTimedOut, lowWatermark);
         }
     }
@@ -157,21 +157,21 @@ public sealed class DeleteRecordsHandler(BrokerContext broker) : ApiHandler<Dele
     {
         if (broker.Replicas.Tiers is not { } tiers)
         {
-            return (ErrorCode.NotLeaderOrFollower, Unknown);
+            return (ErrorCode.NotLeaderOrFollower, UnknownOffset);
         }
 
         var isDeleted = await tiers.DeleteBelowAsync(replica, targetOffset, leaderEpoch, cancellationToken);
-        var startOffset = isDeleted ? replica.StartOffset : Unknown;
+        var startOffset = isDeleted ? replica.StartOffset : UnknownOffset;
         if (startOffset < 0)
         {
-            return (ErrorCode.NotLeaderOrFollower, Unknown);
+            return (ErrorCode.NotLeaderOrFollower, UnknownOffset);
         }
 
         return (ErrorCode.None, startOffset);
     }
 
     /// <summary>Whether the broker is unfenced, and the log directory of its replica is online.</summary>
-    private bool IsAvailable(TopicPartition partition, int brokerId)
+    private bool IsReplicaAvailable(TopicPartition partition, int brokerId)
     {
         var image = broker.Image;
         if (!image.Brokers.TryGetValue(brokerId, out var brokerRegistration) || brokerRegistration.Fenced)

@@ -11,13 +11,13 @@ namespace Milena.Broker.Handlers;
 internal sealed partial class TieredOffsets(BrokerContext broker)
 {
     /// <summary>Limits the concurrent lookups, because each holds a piece of an object in memory.</summary>
-    private static readonly SemaphoreSlim Reads = new(8);
+    private static readonly SemaphoreSlim LookupSlots = new(8);
 
     private readonly ILogger _logger = broker.Logs.CreateLogger("Milena.Broker");
 
     /// <summary>Looks all partitions of a request up at once, within the time that the whole request has.</summary>
     /// <param name="timeoutMs">The request's timeout (KIP-1075); not positive for the broker's.</param>
-    public async Task AllAsync(IEnumerable<Func<CancellationToken, Task>> lookUps, int timeoutMs)
+    public async Task RunLookupsAsync(IEnumerable<Func<CancellationToken, Task>> lookUps, int timeoutMs)
     {
         long effectiveMs = timeoutMs;
         if (timeoutMs <= 0)
@@ -102,7 +102,7 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
 
         try
         {
-            await Reads.WaitAsync(cancellationToken);
+            await LookupSlots.WaitAsync(cancellationToken);
             try
             {
                 if (await tier.FindByTimestampAsync(targetTimestamp, localStart, cancellationToken) is { IsFound: true } found)
@@ -117,7 +117,7 @@ internal sealed partial class TieredOffsets(BrokerContext broker)
             }
             finally
             {
-                Reads.Release();
+                LookupSlots.Release();
             }
         }
         catch (Exception e)

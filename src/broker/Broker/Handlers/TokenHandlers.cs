@@ -40,7 +40,7 @@ public static class TokenHandlers
         return new DelegationTokens(secretKey, FindByIdAsync, broker.Time);
 
         ValueTask<IssuedToken?> FindByIdAsync(string id) =>
-            FindAsync(broker, () => broker.Image.Access.Tokens.GetValueOrDefault(id));
+            FindTokenAsync(broker, () => broker.Image.Access.Tokens.GetValueOrDefault(id));
     }
 
     /// <summary>A client that logged in with a token may not use these APIs. Otherwise it could create new tokens for ever.</summary>
@@ -55,7 +55,7 @@ public static class TokenHandlers
 
     /// <summary>Finds the token that a client wants to renew or end.</summary>
     /// <returns>Its id as the controller takes it, or the error.</returns>
-    internal static async Task<(byte[] Id, ErrorCode Error)> IdOfAsync(
+    internal static async Task<(byte[] Id, ErrorCode Error)> ResolveTokenIdAsync(
         BrokerContext broker, DelegationTokens tokens, RequestContext context, ReadOnlyMemory<byte> hmac)
     {
         if (!MayRequestTokens(context))
@@ -63,7 +63,7 @@ public static class TokenHandlers
             return ([], ErrorCode.DelegationTokenRequestNotAllowed);
         }
 
-        var token = await FindAsync(
+        var token = await FindTokenAsync(
             broker,
             () => broker.Image.Access.Tokens.Values.FirstOrDefault(token =>
                 CryptographicOperations.FixedTimeEquals(tokens.HmacOf(token.Id), hmac.Span)));
@@ -81,7 +81,7 @@ public static class TokenHandlers
     }
 
     /// <summary>A token may be so new that only the broker that has created it knows it.</summary>
-    private static async ValueTask<IssuedToken?> FindAsync(BrokerContext broker, Func<IssuedToken?> find)
+    private static async ValueTask<IssuedToken?> FindTokenAsync(BrokerContext broker, Func<IssuedToken?> find)
     {
         if (find() is { } token)
         {
@@ -117,7 +117,7 @@ internal sealed class CreateDelegationTokenHandler(BrokerContext broker, Delegat
             MaxLifetimeMs = request.MaxLifetimeMs,
         };
         CreateDelegationTokenResponse? response = null;
-        var error = Check(context, owner, forwarded);
+        var error = ValidateRequest(context, owner, forwarded);
         if (error == ErrorCode.None)
         {
             (response, error) = await ControllerCalls.RequestAsync(broker, forwarded, timeoutMs: 0);
@@ -136,7 +136,7 @@ internal sealed class CreateDelegationTokenHandler(BrokerContext broker, Delegat
         return response;
     }
 
-    private static ErrorCode Check(RequestContext context, Principal owner, CreateDelegationTokenRequest forwarded)
+    private static ErrorCode ValidateRequest(RequestContext context, Principal owner, CreateDelegationTokenRequest forwarded)
     {
         var isOwn = Principal.ByName.Equals(owner, context.Connection.Principal);
         // A delegation token cannot carry the groups of the token that the client has logged in with, and would escape the rules that deny them.
@@ -169,7 +169,7 @@ internal sealed class RenewDelegationTokenHandler(BrokerContext broker, Delegati
 {
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, RenewDelegationTokenRequest request)
     {
-        var (id, rejection) = await TokenHandlers.IdOfAsync(broker, tokens, context, request.Hmac);
+        var (id, rejection) = await TokenHandlers.ResolveTokenIdAsync(broker, tokens, context, request.Hmac);
         if (rejection != ErrorCode.None)
         {
             return new RenewDelegationTokenResponse { ErrorCode = rejection, ExpiryTimestampMs = -1 };
@@ -187,7 +187,7 @@ internal sealed class ExpireDelegationTokenHandler(BrokerContext broker, Delegat
 {
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ExpireDelegationTokenRequest request)
     {
-        var (id, rejection) = await TokenHandlers.IdOfAsync(broker, tokens, context, request.Hmac);
+        var (id, rejection) = await TokenHandlers.ResolveTokenIdAsync(broker, tokens, context, request.Hmac);
         if (rejection != ErrorCode.None)
         {
             return new ExpireDelegationTokenResponse { ErrorCode = rejection, ExpiryTimestampMs = -1 };
@@ -216,7 +216,7 @@ internal sealed class DescribeDelegationTokenHandler(BrokerContext broker, Deleg
         var visibleTokens = broker.Image.Access.Tokens.Values
             .Where(token => MatchesOwners(token, owners) && CanDescribeToken(context, client, token))
             .OrderBy(token => token.IssueMs);
-        return ResponseTo(new DescribeDelegationTokenResponse { Tokens = [.. visibleTokens.Select(Describe)] });
+        return ResponseTo(new DescribeDelegationTokenResponse { Tokens = [.. visibleTokens.Select(DescribeToken)] });
     }
 
     private static bool MatchesOwners(IssuedToken token, HashSet<string>? owners) =>
@@ -227,7 +227,7 @@ internal sealed class DescribeDelegationTokenHandler(BrokerContext broker, Deleg
         || context.WouldAllow(Operation.Describe, new Resource(ResourceType.DelegationToken, token.Id))
         || context.WouldAllow(Operation.DescribeTokens, new Resource(ResourceType.User, token.Owner));
 
-    private DescribeDelegationTokenResponse.DescribedDelegationToken Describe(IssuedToken token)
+    private DescribeDelegationTokenResponse.DescribedDelegationToken DescribeToken(IssuedToken token)
     {
         var owner = Principal.Parse(token.Owner);
         var requester = Principal.Parse(token.Requester);

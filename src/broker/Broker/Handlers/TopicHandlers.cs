@@ -27,16 +27,16 @@ public sealed class CreateTopicsHandler(BrokerContext broker) : ApiHandler<Creat
         var rejected = context.TakeRejected(request.Topics, Operation.Create, topic => Resource.Topic(topic.Name), elsewhere: Resource.Cluster);
         var quota = new MutationQuota(broker, context, StrictQuotaVersion);
         var overQuota = request.ValidateOnly ? [] : quota.TakeExceeding(request.Topics, topic => topic.Name, CountNewPartitions);
-        var response = await CreateAsync(context, request);
+        var response = await CreateTopicsAsync(context, request);
         response.Topics.ForEach(topic => quota.RefundIfRefused(topic.Name, topic.ErrorCode));
         response.ThrottleTimeMs = quota.GetThrottleTimeMs();
-        response.Topics.AddRange(overQuota.Select(topic => Failed(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
+        response.Topics.AddRange(overQuota.Select(topic => CreateTopicError(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
         response.Topics.AddRange(rejected.Select(
-            topic => Failed(topic, ErrorCode.TopicAuthorizationFailed, RequestAuthorization.Explain(ErrorCode.TopicAuthorizationFailed))));
+            topic => CreateTopicError(topic, ErrorCode.TopicAuthorizationFailed, RequestAuthorization.Explain(ErrorCode.TopicAuthorizationFailed))));
         return response;
     }
 
-    private static CreateTopicsResponse.CreatableTopicResult Failed(
+    private static CreateTopicsResponse.CreatableTopicResult CreateTopicError(
         CreateTopicsRequest.CreatableTopic topic, ErrorCode error, string? message = null) =>
         new() { Name = topic.Name, ErrorCode = error, ErrorMessage = message };
 
@@ -55,12 +55,12 @@ public sealed class CreateTopicsHandler(BrokerContext broker) : ApiHandler<Creat
         return topic.NumPartitions > 0 ? topic.NumPartitions : broker.Settings.GetInt("num.partitions");
     }
 
-    private async Task<CreateTopicsResponse> CreateAsync(RequestContext context, CreateTopicsRequest request)
+    private async Task<CreateTopicsResponse> CreateTopicsAsync(RequestContext context, CreateTopicsRequest request)
     {
         var (response, error) = await ControllerCalls.RequestAsync(broker, request, request.TimeoutMs);
         if (response is null)
         {
-            return new CreateTopicsResponse { Topics = request.Topics.ConvertAll(topic => Failed(topic, error)) };
+            return new CreateTopicsResponse { Topics = request.Topics.ConvertAll(topic => CreateTopicError(topic, error)) };
         }
 
         if (!request.ValidateOnly)
@@ -90,12 +90,12 @@ public sealed class CreateTopicsHandler(BrokerContext broker) : ApiHandler<Creat
                 continue;
             }
 
-            topic.Configs = Describe(topic.Name, requestedTopics[topic.Name].First().Configs);
+            topic.Configs = DescribeTopicConfigs(topic.Name, requestedTopics[topic.Name].First().Configs);
         }
     }
 
     /// <summary>The settings as DescribeConfigs would report them, even if the topic was only validated.</summary>
-    private List<CreateTopicsResponse.CreatableTopicConfigs> Describe(string topic, List<CreateTopicsRequest.CreatableTopicConfig> overrides)
+    private List<CreateTopicsResponse.CreatableTopicConfigs> DescribeTopicConfigs(string topic, List<CreateTopicsRequest.CreatableTopicConfig> overrides)
     {
         var configs = new List<CreateTopicsResponse.CreatableTopicConfigs>();
         foreach (var definition in SettingTable.Topic.All.OrderBy(setting => setting.Name, StringComparer.Ordinal))
@@ -145,22 +145,22 @@ public sealed class DeleteTopicsHandler(BrokerContext broker) : ApiHandler<Delet
         {
             var knowsError = context.ApiVersion >= DeletionDisabledErrorVersion;
             var disabledError = knowsError ? ErrorCode.TopicDeletionDisabled : ErrorCode.InvalidRequest;
-            return Reject(topics, disabledError);
+            return CreateErrorResponse(topics, disabledError);
         }
 
         if (topics.Any(topic => topic.Name is not null && topic.TopicId != Guid.Empty))
         {
-            return Reject(topics, ErrorCode.InvalidRequest);
+            return CreateErrorResponse(topics, ErrorCode.InvalidRequest);
         }
 
-        var rejected = TakeRejected(context, topics);
+        var rejected = TakeUnauthorizedTopics(context, topics);
         var quota = new MutationQuota(broker, context, StrictQuotaVersion);
-        var overQuota = quota.TakeExceeding(topics, topic => topic.Name ?? "", PartitionsOf);
+        var overQuota = quota.TakeExceeding(topics, topic => topic.Name ?? "", CountPartitions);
         var (response, error) = await ControllerCalls.RequestAsync(broker, new DeleteTopicsRequest { Topics = topics }, request.TimeoutMs);
-        response ??= Reject(topics, error);
+        response ??= CreateErrorResponse(topics, error);
         response.ThrottleTimeMs = quota.GetThrottleTimeMs();
         response.Responses.AddRange(rejected);
-        response.Responses.AddRange(overQuota.Select(topic => Failed(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
+        response.Responses.AddRange(overQuota.Select(topic => CreateTopicError(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
         return response;
     }
 
@@ -172,7 +172,7 @@ public sealed class DeleteTopicsHandler(BrokerContext broker) : ApiHandler<Delet
     /// The controller checks no permissions, and may know a topic that this broker has not seen yet. Such a topic is forwarded only if the client is
     /// authorized for its name, or for the whole cluster.
     /// </remarks>
-    private IEnumerable<DeleteTopicsResponse.DeletableTopicResult> TakeRejected(
+    private IEnumerable<DeleteTopicsResponse.DeletableTopicResult> TakeUnauthorizedTopics(
         RequestContext context, List<DeleteTopicsRequest.DeleteTopicState> topics)
     {
         var image = broker.Image;
@@ -219,17 +219,17 @@ public sealed class DeleteTopicsHandler(BrokerContext broker) : ApiHandler<Delet
         };
     }
 
-    private int PartitionsOf(DeleteTopicsRequest.DeleteTopicState topic)
+    private int CountPartitions(DeleteTopicsRequest.DeleteTopicState topic)
     {
         var image = broker.Image;
         var existing = topic.Name is { } name ? image.FindTopic(name) : image.FindTopic(topic.TopicId);
         return existing?.Partitions.Length ?? 0;
     }
 
-    private static DeleteTopicsResponse Reject(List<DeleteTopicsRequest.DeleteTopicState> topics, ErrorCode error) =>
-        new() { Responses = topics.ConvertAll(topic => Failed(topic, error)) };
+    private static DeleteTopicsResponse CreateErrorResponse(List<DeleteTopicsRequest.DeleteTopicState> topics, ErrorCode error) =>
+        new() { Responses = topics.ConvertAll(topic => CreateTopicError(topic, error)) };
 
-    private static DeleteTopicsResponse.DeletableTopicResult Failed(
+    private static DeleteTopicsResponse.DeletableTopicResult CreateTopicError(
         DeleteTopicsRequest.DeleteTopicState topic, ErrorCode error, string? message = null) =>
         new() { Name = topic.Name, TopicId = topic.TopicId, ErrorCode = error, ErrorMessage = message };
 }
@@ -251,12 +251,12 @@ public sealed class CreatePartitionsHandler(BrokerContext broker) : ApiHandler<C
             await broker.WhenLeadingAsync(response.Results.Where(topic => topic.ErrorCode == ErrorCode.None).Select(topic => topic.Name));
         }
 
-        response ??= new CreatePartitionsResponse { Results = request.Topics.ConvertAll(topic => Failed(topic, error)) };
+        response ??= new CreatePartitionsResponse { Results = request.Topics.ConvertAll(topic => CreateTopicError(topic, error)) };
         response.Results.ForEach(topic => quota.RefundIfRefused(topic.Name, topic.ErrorCode));
         response.ThrottleTimeMs = quota.GetThrottleTimeMs();
-        response.Results.AddRange(overQuota.Select(topic => Failed(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
+        response.Results.AddRange(overQuota.Select(topic => CreateTopicError(topic, ErrorCode.ThrottlingQuotaExceeded, MutationQuota.Exceeded)));
         response.Results.AddRange(rejected.Select(
-            topic => Failed(topic, ErrorCode.TopicAuthorizationFailed, RequestAuthorization.Explain(ErrorCode.TopicAuthorizationFailed))));
+            topic => CreateTopicError(topic, ErrorCode.TopicAuthorizationFailed, RequestAuthorization.Explain(ErrorCode.TopicAuthorizationFailed))));
         return response;
     }
 
@@ -270,7 +270,7 @@ public sealed class CreatePartitionsHandler(BrokerContext broker) : ApiHandler<C
         return Math.Max(0, topic.Count - existing.Partitions.Length);
     }
 
-    private static CreatePartitionsResponse.CreatePartitionsTopicResult Failed(
+    private static CreatePartitionsResponse.CreatePartitionsTopicResult CreateTopicError(
         CreatePartitionsRequest.CreatePartitionsTopic topic, ErrorCode error, string? message = null) =>
         new() { Name = topic.Name, ErrorCode = error, ErrorMessage = message };
 }

@@ -17,7 +17,7 @@ public sealed class DescribeUserScramCredentialsHandler(BrokerContext broker) : 
         var response = new DescribeUserScramCredentialsResponse();
         if (request.Users is not { Count: > 0 })
         {
-            response.Results.AddRange(users.Select(user => Described(user.Key, user.Value)));
+            response.Results.AddRange(users.Select(user => DescribeUser(user.Key, user.Value)));
             return ResponseTo(response);
         }
 
@@ -26,16 +26,16 @@ public sealed class DescribeUserScramCredentialsHandler(BrokerContext broker) : 
             var name = occurrences.Key;
             if (occurrences.Count() > 1)
             {
-                response.Results.Add(Failed(name, ErrorCode.DuplicateResource, "Each user must appear at most once."));
+                response.Results.Add(CreateUserError(name, ErrorCode.DuplicateResource, "Each user must appear at most once."));
             }
             else if (users.TryGetValue(name, out var credentials))
             {
-                response.Results.Add(Described(name, credentials));
+                response.Results.Add(DescribeUser(name, credentials));
             }
             else
             {
                 var message = $"There is no user '{ErrorText.Clip(name)}' with a SCRAM credential.";
-                response.Results.Add(Failed(name, ErrorCode.ResourceNotFound, message));
+                response.Results.Add(CreateUserError(name, ErrorCode.ResourceNotFound, message));
             }
         }
 
@@ -45,7 +45,7 @@ public sealed class DescribeUserScramCredentialsHandler(BrokerContext broker) : 
     protected override IResponseMessage Reject(DescribeUserScramCredentialsRequest request, short version, ErrorCode error) =>
         new DescribeUserScramCredentialsResponse { ErrorCode = error, ErrorMessage = RequestAuthorization.Explain(error) };
 
-    private static DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult Described(
+    private static DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult DescribeUser(
         string name, UserCredentials credentials)
     {
         var result = new DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult { User = name };
@@ -60,7 +60,7 @@ public sealed class DescribeUserScramCredentialsHandler(BrokerContext broker) : 
         return result;
     }
 
-    private static DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult Failed(string name, ErrorCode error, string message) =>
+    private static DescribeUserScramCredentialsResponse.DescribeUserScramCredentialsResult CreateUserError(string name, ErrorCode error, string message) =>
         new() { User = name, ErrorCode = error, ErrorMessage = message };
 }
 

@@ -27,7 +27,7 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
         }
 
         // All are started before the first is awaited, so that they share writes and commits.
-        var pendingAppends = request.Appends.ConvertAll(append => AppendAsync(context, append, request.TimeoutMs));
+        var pendingAppends = request.Appends.ConvertAll(append => AppendBatchAsync(context, append, request.TimeoutMs));
         var response = new AppendToKeysResponse();
         foreach (var pending in pendingAppends)
         {
@@ -59,7 +59,7 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
         return KeyIndexes.CheckLimits(keyBytes: 0, header.RecordCount);
     }
 
-    private async Task<KeyResult> AppendAsync(RequestContext context, AppendToKeysRequest.KeyAppend append, int timeoutMs)
+    private async Task<KeyResult> AppendBatchAsync(RequestContext context, AppendToKeysRequest.KeyAppend append, int timeoutMs)
     {
         if (KeyTopics.FindLeader(broker, context, Operation.Write, append.TopicId, append.PartitionIndex, out var failure) is not { } leader)
         {
@@ -72,12 +72,12 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
             return new KeyResult(ErrorCode.InvalidTopicException, $"The topic {topic} is internal: only the broker writes it.");
         }
 
-        if (ReadOnlyTopics.Reason(broker.Image, append.TopicId) is { } reason)
+        if (ReadOnlyTopics.FindRejectionReason(broker.Image, append.TopicId) is { } reason)
         {
             return new KeyResult(ReadOnlyTopics.Error, reason);
         }
 
-        var validatedAppend = Validate(leader, append, out failure, out var needsSchemas);
+        var validatedAppend = ValidateBatch(leader, append, out failure, out var needsSchemas);
         if (needsSchemas)
         {
             if (await schemas!.RefreshAsync(context.Connection.Closed) is { } problem)
@@ -85,7 +85,7 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
                 return new KeyResult(ErrorCode.NotEnoughReplicas, $"The schemas of the records cannot be checked now: {problem}");
             }
 
-            validatedAppend = Validate(leader, append, out failure, out _);
+            validatedAppend = ValidateBatch(leader, append, out failure, out _);
         }
 
         var result = failure;
@@ -105,7 +105,7 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
 
     /// <param name="needsSchemas">Whether the batch may pass once this broker has read the latest schemas.</param>
     /// <returns>Null if the batch is rejected.</returns>
-    private KeyAppend? Validate(Replica leader, AppendToKeysRequest.KeyAppend append, out KeyResult failure, out bool needsSchemas)
+    private KeyAppend? ValidateBatch(Replica leader, AppendToKeysRequest.KeyAppend append, out KeyResult failure, out bool needsSchemas)
     {
         needsSchemas = false;
         if (FindProblem(append, append.Records.Memory.Span) is { } problem)
@@ -117,7 +117,7 @@ public sealed class AppendToKeysHandler(BrokerContext broker, IRecordSchemas? sc
         // A copy, because the batch is stamped in place, and a client in this process sends its own bytes again when it retries.
         var batch = append.Records.Memory.ToArray();
         var schemaCheck = _requirements.Of(leader.TopicPartition.Topic) is { } requirement ? new SchemaCheck(requirement, schemas) : null;
-        var keyCheck = new OneKey(KeyTopics.PlacementOf(broker, leader), schemaCheck);
+        var keyCheck = new OneKey(KeyTopics.CreatePlacementCheck(broker, leader), schemaCheck);
         var rules = leader.Log.Settings.Rules(broker.Time.GetUtcNow().ToUnixTimeMilliseconds());
         var validation = BatchValidator.Validate(batch, rules with { RecordCheck = keyCheck });
         using var recompressed = validation.Replacement;

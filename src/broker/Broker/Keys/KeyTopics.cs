@@ -58,7 +58,7 @@ internal static class KeyTopics
     }
 
     /// <summary>Creates the check that keys belong in the leader's partition.</summary>
-    public static KeyPlacement PlacementOf(BrokerContext broker, Replica leader, IRecordCheck? next = null) =>
+    public static KeyPlacement CreatePlacementCheck(BrokerContext broker, Replica leader, IRecordCheck? next = null) =>
         new(leader.Id.Partition, broker.Image.FindTopic(leader.Id.TopicId)?.Partitions.Length ?? 1, next);
 }
 

@@ -81,7 +81,7 @@ public sealed class ReadKeyHandler(BrokerContext broker)
             return "The version must be -1 or more, and the number of records 0 or more.";
         }
 
-        return KeyTopics.PlacementOf(broker, leader).FindProblem(request.Key.Span);
+        return KeyTopics.CreatePlacementCheck(broker, leader).FindProblem(request.Key.Span);
     }
 
     private static long GetTimestampMs(in RecordBatchHeader header, in RecordView record)

@@ -21,18 +21,18 @@ public enum RequestPart
 /// <remarks>A request allocates nothing here, and reads the clock twice; three times if its handler waits.</remarks>
 public sealed class RequestTimes(TimeProvider time)
 {
-    private const int Versions = 32;
+    private const int VersionCount = 32;
 
-    private static readonly int ApiKeys = ApiCatalog.KeyCount;
+    private static readonly int ApiKeyCount = ApiCatalog.KeyCount;
 
     /// <summary>By API key. One more, at the end, is for the fetches of followers.</summary>
-    private readonly Kind?[] _kinds = new Kind?[ApiKeys + 1];
+    private readonly Kind?[] _kinds = new Kind?[ApiKeyCount + 1];
 
     /// <summary>One API's requests. Fetches are two kinds: those of consumers, and those of followers.</summary>
     public sealed class Kind(ApiKey key, bool isOfFollowers, TimeProvider time) : IRequestMeter
     {
-        private readonly long[] _versions = new long[Versions];
-        private readonly Durations[] _parts = [.. Enum.GetValues<RequestPart>().Select(_ => new Durations(time))];
+        private readonly long[] _countByVersion = new long[VersionCount];
+        private readonly Durations[] _durationsByPart = [.. Enum.GetValues<RequestPart>().Select(_ => new Durations(time))];
 
         public ApiKey Key => key;
 
@@ -40,18 +40,18 @@ public sealed class RequestTimes(TimeProvider time)
 
         /// <summary>The number of requests of each version that has been used.</summary>
         public IEnumerable<(int Version, long Count)> ByVersion =>
-            Enumerable.Range(0, _versions.Length)
-                .Select(version => (Version: version, Count: Interlocked.Read(ref _versions[version])))
+            Enumerable.Range(0, _countByVersion.Length)
+                .Select(version => (Version: version, Count: Interlocked.Read(ref _countByVersion[version])))
                 .Where(entry => entry.Count > 0);
 
-        public Durations this[RequestPart part] => _parts[(int)part];
+        public Durations this[RequestPart part] => _durationsByPart[(int)part];
 
         public void Add(RequestContext request, long endedAt)
         {
             var clock = request.Connection.Time;
             var receivedAt = request.ReceivedAt == 0 ? request.StartedAt : request.ReceivedAt;
             var sendingAt = request.SendingAt == 0 ? request.RespondedAt : request.SendingAt;
-            Interlocked.Increment(ref _versions[Math.Clamp((int)request.ApiVersion, 0, Versions - 1)]);
+            Interlocked.Increment(ref _countByVersion[Math.Clamp((int)request.ApiVersion, 0, VersionCount - 1)]);
             this[RequestPart.RequestQueue].Add(clock.GetElapsedTime(receivedAt, request.StartedAt));
             this[RequestPart.Local].Add(clock.GetElapsedTime(request.StartedAt, request.WaitingAt));
             this[RequestPart.Remote].Add(clock.GetElapsedTime(request.WaitingAt, request.RespondedAt));
@@ -81,8 +81,8 @@ public sealed class RequestTimes(TimeProvider time)
     /// <summary>Call it just before the handler.</summary>
     internal void Begin(RequestContext context, IRequestMessage request)
     {
-        var isOfFollower = request is FetchRequest fetch && RequestQuotas.IsOfFollower(fetch);
-        var index = isOfFollower ? ApiKeys : context.ApiKey;
+        var isOfFollower = request is FetchRequest fetch && RequestQuotas.IsFromFollower(fetch);
+        var index = isOfFollower ? ApiKeyCount : context.ApiKey;
         ref var kind = ref _kinds[index];
         if (Volatile.Read(ref kind) is null)
         {

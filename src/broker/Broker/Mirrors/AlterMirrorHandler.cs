@@ -13,10 +13,10 @@ namespace Milena.Broker.Mirrors;
 public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler<AlterMirrorRequest>(
     ApiKey.AlterMirror, new(0, 0), [new(Operation.Alter, ResourceType.Cluster)])
 {
-    private const int NamedTopics = 10;
+    private const int MaxTopicsInMessage = 10;
 
     /// <summary>The settings that can be changed while the source is unreachable.</summary>
-    private static readonly string[] Local =
+    private static readonly string[] LocalSettings =
     [
         "topics", "topics.exclude", "groups", "groups.exclude", "access", "schemas.url", "connect.url", "sql.service.id", "max.bytes.per.second",
         "switch.quiet.ms", "groups.wait.ms", "groups.readers", "groups.writers",
@@ -27,54 +27,54 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
         var action = (MirrorAction)request.Action;
         if (action is < MirrorAction.Start or > MirrorAction.Return)
         {
-            return Rejection(ErrorCode.InvalidRequest, $"{request.Action} is no action on a mirror.");
+            return CreateErrorResponse(ErrorCode.InvalidRequest, $"{request.Action} is no action on a mirror.");
         }
 
         if (!NeedsSourceCheck(action, request))
         {
-            return await RequestAsync(request);
+            return await ForwardToControllerAsync(request);
         }
 
         // The controller finds the mistakes that need no source. Its response also brings this broker's image up to date.
         var validateOnly = request.ValidateOnly;
         request.ValidateOnly = true;
-        if (await RequestAsync(request) is { ErrorCode: not ErrorCode.None } rejected)
+        if (await ForwardToControllerAsync(request) is { ErrorCode: not ErrorCode.None } rejected)
         {
             return rejected;
         }
 
         if (broker.MirrorSupervisors is not { } supervisors)
         {
-            return Rejection(ErrorCode.UnsupportedVersion, "This broker runs no mirrors.");
+            return CreateErrorResponse(ErrorCode.UnsupportedVersion, "This broker runs no mirrors.");
         }
 
         var mirror = broker.Image.Mirrors.ByName.GetValueOrDefault(request.Mirror);
         var source = await supervisors.CheckAsync(MirrorDecisions.SettingsAfter(mirror, request));
-        if (ProblemOf(source, mirror, action) is { } problem)
+        if (ValidateSource(source, mirror, action) is { } problem)
         {
-            return Rejection(ErrorCode.InvalidConfig, problem);
+            return CreateErrorResponse(ErrorCode.InvalidConfig, problem);
         }
 
         request.ValidateOnly = validateOnly;
         request.SourceClusterId = source.ClusterId;
-        var response = await RequestAsync(request);
+        var response = await ForwardToControllerAsync(request);
         response.Topics = [.. source.Topics];
         return response;
     }
 
     protected override IResponseMessage Reject(AlterMirrorRequest request, short version, ErrorCode error) =>
-        Rejection(error, RequestAuthorization.Explain(error));
+        CreateErrorResponse(error, RequestAuthorization.Explain(error));
 
-    private static AlterMirrorResponse Rejection(ErrorCode error, string? reason) => new() { ErrorCode = error, ErrorMessage = reason };
+    private static AlterMirrorResponse CreateErrorResponse(ErrorCode error, string? reason) => new() { ErrorCode = error, ErrorMessage = reason };
 
     private static bool NeedsSourceCheck(MirrorAction action, AlterMirrorRequest request) => action switch
     {
         MirrorAction.Start => true,
-        MirrorAction.Change => request.Settings.Exists(setting => !Local.Contains(setting.Name)),
+        MirrorAction.Change => request.Settings.Exists(setting => !LocalSettings.Contains(setting.Name)),
         _ => false,
     };
 
-    private string? ProblemOf(MirrorSource source, MirrorImage? mirror, MirrorAction action)
+    private string? ValidateSource(MirrorSource source, MirrorImage? mirror, MirrorAction action)
     {
         if (source.Problem is not null)
         {
@@ -122,13 +122,13 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
             return null;
         }
 
-        var names = string.Join(", ", conflicts.Take(NamedTopics));
-        var more = conflicts.Count > NamedTopics ? $" and {conflicts.Count - NamedTopics} more" : "";
+        var names = string.Join(", ", conflicts.Take(MaxTopicsInMessage));
+        var more = conflicts.Count > MaxTopicsInMessage ? $" and {conflicts.Count - MaxTopicsInMessage} more" : "";
         return $"This cluster has topics of the same names: {names}{more}. "
             + "Leave them out with --exclude-topics, or delete them here if their records are not needed.";
     }
 
-    private async Task<AlterMirrorResponse> RequestAsync(AlterMirrorRequest request)
+    private async Task<AlterMirrorResponse> ForwardToControllerAsync(AlterMirrorRequest request)
     {
         var (response, error) = await ControllerCalls.RequestAsync(broker, request, request.TimeoutMs);
         if (response is not null)
@@ -138,9 +138,9 @@ public sealed class AlterMirrorHandler(BrokerContext broker) : GuardedApiHandler
 
         if (error == ErrorCode.UnknownServerError)
         {
-            return Rejection(error, "The controller cannot decide on this. It may run an earlier version.");
+            return CreateErrorResponse(error, "The controller cannot decide on this. It may run an earlier version.");
         }
 
-        return Rejection(error, reason: null);
+        return CreateErrorResponse(error, reason: null);
     }
 }

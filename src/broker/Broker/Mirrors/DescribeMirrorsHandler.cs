@@ -23,7 +23,7 @@ public sealed class DescribeMirrorsHandler(BrokerContext broker) : GuardedApiHan
     protected override IResponseMessage Reject(DescribeMirrorsRequest request, short version, ErrorCode error) =>
         new DescribeMirrorsResponse { ErrorCode = error };
 
-    private static long Ms(TimeSpan? time) => time is { } duration ? Math.Max(0, (long)duration.TotalMilliseconds) : -1;
+    private static long ToMillisecondsOrUnknown(TimeSpan? time) => time is { } duration ? Math.Max(0, (long)duration.TotalMilliseconds) : -1;
 
     private DescribeMirrorsResponse.DescribedMirror DescribeMirror(MetadataImage image, MirrorImage mirror)
     {
@@ -33,7 +33,7 @@ public sealed class DescribeMirrorsHandler(BrokerContext broker) : GuardedApiHan
             Value = MirrorSettings.Shown(setting.Key, setting.Value),
         });
         var topics = image.Mirrors.TopicsOf(mirror.Name)
-            .Select(topic => Describe(topic, image.FindTopic(topic.Id), mirror));
+            .Select(topic => DescribeTopic(topic, image.FindTopic(topic.Id), mirror));
         return new()
         {
             Name = mirror.Name,
@@ -45,7 +45,7 @@ public sealed class DescribeMirrorsHandler(BrokerContext broker) : GuardedApiHan
         };
     }
 
-    private DescribeMirrorsResponse.DescribedTopic Describe(MirroredTopic topic, TopicImage? localTopic, MirrorImage mirror) => new()
+    private DescribeMirrorsResponse.DescribedTopic DescribeTopic(MirroredTopic topic, TopicImage? localTopic, MirrorImage mirror) => new()
     {
         Name = topic.Name,
         TopicId = topic.Id,
@@ -83,8 +83,8 @@ public sealed class DescribeMirrorsHandler(BrokerContext broker) : GuardedApiHan
                 SourceEndOffset = progress.SourceEndOffset,
                 EndOffset = progress.EndOffset,
                 HasOpenTransaction = progress.HasOpenTransaction,
-                HeardAgoMs = Ms(progress.HeardAgo),
-                CaughtUpAgoMs = Ms(progress.CaughtUpAgo),
+                HeardAgoMs = ToMillisecondsOrUnknown(progress.HeardAgo),
+                CaughtUpAgoMs = ToMillisecondsOrUnknown(progress.CaughtUpAgo),
                 Error = progress.Error is { } error ? mirror.Settings.Hide(error) : null,
                 SealedEpoch = progress.SealedEpoch,
                 Notice = progress.Notice,

@@ -57,37 +57,37 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
     public void Append(in ProducedBatch batch, ref PartitionAppend append)
     {
         var error = broker.FindLeader(batch.TopicId, batch.Data.Index, currentLeaderEpoch: -1, out var leader);
-        if (error == ErrorCode.None && ReadOnlyTopics.Reason(broker.Image, batch.TopicId) is { } reason)
+        if (error == ErrorCode.None && ReadOnlyTopics.FindRejectionReason(broker.Image, batch.TopicId) is { } reason)
         {
-            Reject(append, ReadOnlyTopics.Error, reason);
+            RejectBatch(append, ReadOnlyTopics.Error, reason);
             return;
         }
 
         var queueKey = new WaitingBatches.Key(batch.TopicId, batch.Data.Index);
         if (_waiting.MustWait(queueKey, error))
         {
-            append.Queued = QueueAsync(queueKey, batch, append);
+            append.Queued = EnqueueBatchAsync(queueKey, batch, append);
             return;
         }
 
         if (error != ErrorCode.None)
         {
-            Reject(append, error);
+            RejectBatch(append, error);
             return;
         }
 
         // Use a queue per producer, so that other producers do not wait for this transaction.
-        queueKey = queueKey with { ProducerId = TransactionalProducerId(batch) };
+        queueKey = queueKey with { ProducerId = GetTransactionalProducerId(batch) };
         var isBehindOthers = queueKey.ProducerId >= 0 && _waiting.MustWait(queueKey, ErrorCode.None);
         var attempt = isBehindOthers ? Attempt.NeedsTurn : TryAppend(batch, leader!, ref append);
         if (attempt != Attempt.Done)
         {
-            append.Queued = QueueAsync(queueKey, batch, append);
+            append.Queued = EnqueueBatchAsync(queueKey, batch, append);
         }
     }
 
     /// <returns>-1 for a batch outside of transactions.</returns>
-    private static long TransactionalProducerId(in ProducedBatch batch)
+    private static long GetTransactionalProducerId(in ProducedBatch batch)
     {
         if (batch.Request.TransactionalId is null)
         {
@@ -98,7 +98,7 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
         return hasHeader && header.IsTransactional ? header.ProducerId : -1;
     }
 
-    private async Task<PartitionAppend> QueueAsync(WaitingBatches.Key queueKey, ProducedBatch batch, PartitionAppend append)
+    private async Task<PartitionAppend> EnqueueBatchAsync(WaitingBatches.Key queueKey, ProducedBatch batch, PartitionAppend append)
     {
         using var bytes = batch.Context.HoldBytes();
         return await _waiting.RunAsync(queueKey, () => AppendQueuedAsync(batch, append));
@@ -116,7 +116,7 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
                 await transactions!.VerifyAsync(batch.Request.TransactionalId!, append.Leader!, producer, batch.Context.ApiVersion, closed);
             if (error != ErrorCode.None)
             {
-                Reject(append, error, message);
+                RejectBatch(append, error, message);
                 return append;
             }
 
@@ -129,7 +129,7 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
             if (failure is not null)
             {
                 // Producers retry after NOT_ENOUGH_REPLICAS, and it guarantees that nothing was appended.
-                Reject(append, ErrorCode.NotEnoughReplicas, $"The schemas of the records cannot be checked now: {failure}");
+                RejectBatch(append, ErrorCode.NotEnoughReplicas, $"The schemas of the records cannot be checked now: {failure}");
                 return append;
             }
 
@@ -139,7 +139,7 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
         // Checked last, because the transaction may end during either wait.
         if (attempt == Attempt.NeedsVerification)
         {
-            Reject(append, ErrorCode.InvalidTxnState, "The transaction has ended while its records were on the way.");
+            RejectBatch(append, ErrorCode.InvalidTxnState, "The transaction has ended while its records were on the way.");
         }
 
         return append;
@@ -151,7 +151,7 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
         var error = broker.FindLeader(batch.TopicId, batch.Data.Index, currentLeaderEpoch: -1, out var leader);
         if (error != ErrorCode.None)
         {
-            return Reject(append, error);
+            return RejectBatch(append, error);
         }
 
         return TryAppend(batch, leader!, ref append, hasAllSchemas);
@@ -166,7 +166,7 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
         var error = ProducedRecords.FindBatch(records.Span, out var length, out var message);
         if (error != ErrorCode.None)
         {
-            return Reject(append, error, message);
+            return RejectBatch(append, error, message);
         }
 
         var bytes = records[..length];
@@ -180,7 +180,7 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
         {
             if (request.TransactionalId is not { } id || context.Check(Operation.Write, Resource.TransactionalId(id)) != ErrorCode.None)
             {
-                return Reject(append, ErrorCode.TransactionalIdAuthorizationFailed);
+                return RejectBatch(append, ErrorCode.TransactionalIdAuthorizationFailed);
             }
 
             if (transactions.Find(leader, header, context.ApiVersion) is not { } verified)
@@ -194,13 +194,13 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
         var isZstd = hasHeader && header.Codec == CompressionCodec.Zstd;
         if (isZstd && context.ApiVersion < ZstdVersion && !batch.KeepsOffsets)
         {
-            return Reject(append, ErrorCode.UnsupportedCompressionType, "Produce requests before version 7 do not know zstd.");
+            return RejectBatch(append, ErrorCode.UnsupportedCompressionType, "Produce requests before version 7 do not know zstd.");
         }
 
         var settings = leader.Log.Settings;
         if (settings.KeyConditionalOnly && !batch.KeepsOffsets)
         {
-            return Reject(append, ErrorCode.PolicyViolation, $"The topic takes only conditional appends ({KeyIndexes.ConditionalOnlySetting}=true).");
+            return RejectBatch(append, ErrorCode.PolicyViolation, $"The topic takes only conditional appends ({KeyIndexes.ConditionalOnlySetting}=true).");
         }
 
         var rules = CreateBatchRules(leader, settings, header, batch.KeepsOffsets, out var schemaCheck);
@@ -212,7 +212,7 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
                 return Attempt.NeedsSchemas;
             }
 
-            return Reject(append, validation);
+            return RejectInvalidBatch(append, validation);
         }
 
         var completion = new AppendCompletion(validation.Replacement ?? context.HoldBytes());
@@ -243,23 +243,23 @@ internal sealed class BatchAppender(BrokerContext broker, IRecordSchemas? schema
         }
         else if (settings.KeyIndex && !keepsOffsets)
         {
-            recordCheck = KeyTopics.PlacementOf(broker, leader, next: schemaCheck);
+            recordCheck = KeyTopics.CreatePlacementCheck(broker, leader, next: schemaCheck);
         }
 
         return recordCheck is null ? rules : rules with { RecordCheck = recordCheck };
     }
 
-    private static Attempt Reject(in PartitionAppend append, in BatchValidation validation)
+    private static Attempt RejectInvalidBatch(in PartitionAppend append, in BatchValidation validation)
     {
         foreach (var record in validation.RecordErrors ?? [])
         {
             append.Response.RecordErrors.Add(new() { BatchIndex = record.BatchIndex, BatchIndexErrorMessage = record.Message });
         }
 
-        return Reject(append, validation.Error, validation.Message);
+        return RejectBatch(append, validation.Error, validation.Message);
     }
 
-    private static Attempt Reject(in PartitionAppend append, ErrorCode error, string? message = null)
+    private static Attempt RejectBatch(in PartitionAppend append, ErrorCode error, string? message = null)
     {
         append.Response.ErrorCode = error;
         append.Response.ErrorMessage = message;

@@ -32,10 +32,10 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
         foreach (var topicData in request.TopicData)
         {
             var topicResponse = new ProduceResponse.TopicProduceResponse { Name = topicData.Name, TopicId = topicData.TopicId };
-            var topic = Authorize(context, topicData);
+            var topic = AuthorizeTopic(context, topicData);
             foreach (var partition in topicData.PartitionData)
             {
-                var (error, message) = Validate(request, topic, partition);
+                var (error, message) = ValidatePartition(request, topic, partition);
                 var append = new PartitionAppend(new() { Index = partition.Index, BaseOffset = -1, ErrorCode = error, ErrorMessage = message });
                 if (error == ErrorCode.None)
                 {
@@ -51,10 +51,10 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
 
         // Release the request's buffer. The replicas hold the bytes that they still need, until these are in their logs.
         context.ReleaseBytes();
-        return RespondAsync(context, request, response, appends);
+        return CompleteResponseAsync(context, request, response, appends);
     }
 
-    private Topic Authorize(RequestContext context, ProduceRequest.TopicProduceData topic)
+    private Topic AuthorizeTopic(RequestContext context, ProduceRequest.TopicProduceData topic)
     {
         var name = topic.Name;
         var lookupError = broker.ResolveTopic(ref name, topic.TopicId);
@@ -74,7 +74,7 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
     }
 
     /// <summary>The checks that need no leader. Their order decides which error a client sees if several apply.</summary>
-    private static (ErrorCode Error, string? Message) Validate(ProduceRequest request, in Topic topic, ProduceRequest.PartitionProduceData partition)
+    private static (ErrorCode Error, string? Message) ValidatePartition(ProduceRequest request, in Topic topic, ProduceRequest.PartitionProduceData partition)
     {
         if (topic.AuthorizationError != ErrorCode.None)
         {
@@ -104,7 +104,7 @@ public sealed class ProduceHandler(BrokerContext broker, IRecordSchemas? schemas
         return (ErrorCode.None, null);
     }
 
-    private async ValueTask<IResponseMessage?> RespondAsync(
+    private async ValueTask<IResponseMessage?> CompleteResponseAsync(
         RequestContext context, ProduceRequest request, ProduceResponse response, List<PartitionAppend> appends)
     {
         var firstError = ErrorCode.None;

@@ -23,11 +23,11 @@ public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? 
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, RestoreRecordsRequest request)
     {
-        var (error, message) = await RestoreAsync(context, request);
+        var (error, message) = await RestorePartitionAsync(context, request);
         return new RestoreRecordsResponse { ErrorCode = error, ErrorMessage = message };
     }
 
-    private async Task<(ErrorCode Error, string? Message)> RestoreAsync(RequestContext context, RestoreRecordsRequest request)
+    private async Task<(ErrorCode Error, string? Message)> RestorePartitionAsync(RequestContext context, RestoreRecordsRequest request)
     {
         if (KeyTopics.FindLeader(broker, context, Operation.AlterConfigs, request.TopicId, request.PartitionIndex, out var failure) is not { } leader)
         {
@@ -46,7 +46,7 @@ public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? 
             return (error, null);
         }
 
-        if (ReadOnlyTopics.Reason(broker.Image, request.TopicId) is { } reason)
+        if (ReadOnlyTopics.FindRejectionReason(broker.Image, request.TopicId) is { } reason)
         {
             return (ReadOnlyTopics.Error, reason);
         }
@@ -61,10 +61,10 @@ public sealed class RestoreRecordsHandler(BrokerContext broker, IRecordSchemas? 
             return (error, null);
         }
 
-        return await AppendAsync(context, request, leader);
+        return await AppendBatchAsync(context, request, leader);
     }
 
-    private async Task<(ErrorCode Error, string? Message)> AppendAsync(RequestContext context, RestoreRecordsRequest request, Replica leader)
+    private async Task<(ErrorCode Error, string? Message)> AppendBatchAsync(RequestContext context, RestoreRecordsRequest request, Replica leader)
     {
         // A copy, because the batch is stamped in place, and a client in this process sends its own bytes again when it retries.
         var records = request.Records.Memory.ToArray();

@@ -20,7 +20,7 @@ internal sealed class ScheduleCheck : IRecordCheck
     private static readonly byte[] KeyHeader = Encoding.ASCII.GetBytes(Schedules.KeyHeader);
 
     private readonly int _partition;
-    private readonly int _partitions;
+    private readonly int _partitionCount;
     private readonly int _maxBytes;
     private readonly bool _isPaused;
     private readonly string _target;
@@ -39,7 +39,7 @@ internal sealed class ScheduleCheck : IRecordCheck
     {
         var image = broker.Image;
         _partition = partition.Partition;
-        _partitions = image.FindTopic(partition.Topic)?.Partitions.Length ?? 1;
+        _partitionCount = image.FindTopic(partition.Topic)?.Partitions.Length ?? 1;
         _maxBytes = rules.MaxMessageBytes;
         _isPaused = ScheduleTopics.IsPaused(image, partition.Topic);
         _target = target;
@@ -72,7 +72,7 @@ internal sealed class ScheduleCheck : IRecordCheck
             else if (name.SequenceEqual(AtHeader) || name.SequenceEqual(AfterHeader))
             {
                 timeHeaderCount++;
-                if (ReadDue(name.SequenceEqual(AtHeader), value, record.TimestampDelta, out dueMs) is { } timeProblem)
+                if (ParseDueTime(name.SequenceEqual(AtHeader), value, record.TimestampDelta, out dueMs) is { } timeProblem)
                 {
                     return timeProblem;
                 }
@@ -134,10 +134,10 @@ internal sealed class ScheduleCheck : IRecordCheck
         }
 
         // A cancel in another partition than its schedule would have no effect.
-        return KeyPlacement.CheckPartition(record.Key, _partition, _partitions, "schedule topic");
+        return KeyPlacement.CheckPartition(record.Key, _partition, _partitionCount, "schedule topic");
     }
 
-    private string? ReadDue(bool isAbsolute, ReadOnlySpan<byte> text, long timestampDelta, out long dueMs)
+    private string? ParseDueTime(bool isAbsolute, ReadOnlySpan<byte> text, long timestampDelta, out long dueMs)
     {
         if (isAbsolute)
         {

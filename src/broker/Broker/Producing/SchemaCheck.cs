@@ -35,13 +35,13 @@ internal sealed class SchemaCheck(TopicRequirement requirements, IRecordSchemas?
             return "The topic demands schemas, and this broker has no schema registry.";
         }
 
-        var problem = schemas.FindProblem(requirement, HeaderOf(record, headerName), data, out var mayPassLater);
+        var problem = schemas.FindProblem(requirement, FindLastHeader(record, headerName), data, out var mayPassLater);
         MayPassLater |= mayPassLater;
         return problem;
     }
 
     /// <summary>Finds a header. If several have the same name, the last one counts, as in Kafka's clients.</summary>
-    private static ReadOnlySpan<byte> HeaderOf(in RecordView record, ReadOnlySpan<byte> name)
+    private static ReadOnlySpan<byte> FindLastHeader(in RecordView record, ReadOnlySpan<byte> name)
     {
         ReadOnlySpan<byte> found = default;
         var headers = record.Headers;

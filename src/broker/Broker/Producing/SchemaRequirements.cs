@@ -22,23 +22,23 @@ internal sealed class SchemaRequirements(BrokerContext broker)
         if (!ReferenceEquals(snapshot.Configs, configs))
         {
             // Images share the same settings object until a setting changes. A race is harmless: both threads compute the same snapshot.
-            snapshot = new Snapshot(configs, Read(configs));
+            snapshot = new Snapshot(configs, ReadRequirements(configs));
             _snapshot = snapshot;
         }
 
         return snapshot.ByTopic.Count == 0 ? null : snapshot.ByTopic.GetValueOrDefault(topic);
     }
 
-    private static FrozenDictionary<string, TopicRequirement> Read(
+    private static FrozenDictionary<string, TopicRequirement> ReadRequirements(
         ImmutableDictionary<ConfigResource, ImmutableSortedDictionary<string, string>> configs)
     {
         var requirements = new Dictionary<string, TopicRequirement>();
         foreach (var (resource, settings) in configs.Where(config => config.Key.Type == ConfigResourceType.Topic))
         {
             var topic = resource.Name;
-            var keys = RequirementOf(
+            var keys = ParseRequirement(
                 topic, settings, ofKeys: true, "confluent.key.schema.validation", "confluent.key.subject.name.strategy");
-            var values = RequirementOf(
+            var values = ParseRequirement(
                 topic, settings, ofKeys: false, "confluent.value.schema.validation", "confluent.value.subject.name.strategy");
             if (keys is not null || values is not null)
             {
@@ -49,7 +49,7 @@ internal sealed class SchemaRequirements(BrokerContext broker)
         return requirements.ToFrozenDictionary();
     }
 
-    private static SchemaRequirement? RequirementOf(
+    private static SchemaRequirement? ParseRequirement(
         string topic, ImmutableSortedDictionary<string, string> settings, bool ofKeys, string validationSetting, string strategySetting)
     {
         string GetSetting(string name) => settings.GetValueOrDefault(name) ?? SettingTable.Topic.Find(name)!.Default!;

@@ -10,14 +10,14 @@ namespace Milena.Broker.Sharing;
 internal sealed class Acquisition(
     string member, int maxRecords, bool isStrict, long nowMs, ShareLimits limits, KeyOrder? order, Func<InFlight, bool, InFlight> giveUp)
 {
-    private readonly int _suspicious = Math.Max(2, (limits.MaxDeliveries + 1) / 2);
-    private bool _isAlone;
+    private readonly int _suspectDeliveryCount = Math.Max(2, (limits.MaxDeliveries + 1) / 2);
+    private bool _hasSuspectRecords;
 
     public List<AcquiredRange> Taken { get; } = [];
 
     public long Count { get; private set; }
 
-    public bool IsFull => _isAlone || Count >= maxRecords;
+    public bool IsFull => _hasSuspectRecords || Count >= maxRecords;
 
     /// <summary>There were records that had been delivered too often: the limit was lowered, or the dead-letter topic has not taken them.</summary>
     public bool HasGivenUp { get; private set; }
@@ -41,16 +41,16 @@ internal sealed class Acquisition(
 
         if (order is null)
         {
-            TakeAll(range, put);
+            AcquireUpToCapacity(range, put);
             return;
         }
 
         for (var offset = range.First; offset <= range.Last; offset++)
         {
             var record = range with { First = offset, Last = offset };
-            if (order.MayTake(offset))
+            if (order.TryClaimKey(offset))
             {
-                TakeAll(record, put);
+                AcquireUpToCapacity(record, put);
             }
             else
             {
@@ -59,9 +59,9 @@ internal sealed class Acquisition(
         }
     }
 
-    private void TakeAll(InFlight range, Action<InFlight> put)
+    private void AcquireUpToCapacity(InFlight range, Action<InFlight> put)
     {
-        var count = Math.Min(CapacityFor(range.Deliveries), range.Count);
+        var count = Math.Min(ClaimCapacity(range.Deliveries), range.Count);
         if (count > 0)
         {
             var taken = range with
@@ -73,7 +73,7 @@ internal sealed class Acquisition(
                 UntilMs = nowMs + limits.LockMs
             };
             Count += count;
-            Add(new(taken.First, taken.Last, taken.Deliveries));
+            AddOrMergeRange(new(taken.First, taken.Last, taken.Deliveries));
             put(taken);
         }
 
@@ -83,14 +83,14 @@ internal sealed class Acquisition(
         }
     }
 
-    private long CapacityFor(short deliveries)
+    private long ClaimCapacity(short deliveries)
     {
-        if (_isAlone)
+        if (_hasSuspectRecords)
         {
             return 0;
         }
 
-        if (deliveries < _suspicious)
+        if (deliveries < _suspectDeliveryCount)
         {
             return isStrict ? maxRecords - Count : long.MaxValue;
         }
@@ -101,18 +101,18 @@ internal sealed class Acquisition(
             return 0;
         }
 
-        _isAlone = true;
+        _hasSuspectRecords = true;
         var isLastDelivery = deliveries == limits.MaxDeliveries - 1;
         if (isLastDelivery)
         {
             return 1;
         }
 
-        var halvings = deliveries - _suspicious + 1;
+        var halvings = deliveries - _suspectDeliveryCount + 1;
         return Math.Max(1, maxRecords >> halvings);
     }
 
-    private void Add(in AcquiredRange range)
+    private void AddOrMergeRange(in AcquiredRange range)
     {
         if (Taken is [.., var previous] && previous.Last + 1 == range.First && previous.DeliveryCount == range.DeliveryCount)
         {

@@ -15,16 +15,16 @@ internal sealed class BatchEnumerator(LogSlice slice, IReadOnlyList<AbortedTrans
     private const int ChunkBytes = 8 << 10;
 
     /// <summary>Where each batch was, in the slice.</summary>
-    private readonly List<(long First, long Last, int Start, int End)> _seen = [];
+    private readonly List<(long First, long Last, int Start, int End)> _batchPositions = [];
 
     /// <param name="beforeEach">
     /// Called with each batch's header and position before the batch is returned; null if the caller need not read the records.
     /// </param>
     public IEnumerable<LogBatch> Batches(Action<RecordBatchHeader, int>? beforeEach = null)
     {
-        foreach (var (header, position) in HeadersOf(slice))
+        foreach (var (header, position) in ReadHeaders(slice))
         {
-            _seen.Add((header.BaseOffset, header.LastOffset, position, position + header.SizeInBytes));
+            _batchPositions.Add((header.BaseOffset, header.LastOffset, position, position + header.SizeInBytes));
             var hasRecords = !header.IsControl && !IsAborted(header);
             if (hasRecords)
             {
@@ -36,7 +36,7 @@ internal sealed class BatchEnumerator(LogSlice slice, IReadOnlyList<AbortedTrans
     }
 
     /// <summary>The headers of the whole batches in a slice, and where these begin in it.</summary>
-    public static IEnumerable<(RecordBatchHeader Header, int Position)> HeadersOf(LogSlice slice)
+    public static IEnumerable<(RecordBatchHeader Header, int Position)> ReadHeaders(LogSlice slice)
     {
         var chunk = BytePool.Rent(ChunkBytes);
         try
@@ -74,8 +74,8 @@ internal sealed class BatchEnumerator(LogSlice slice, IReadOnlyList<AbortedTrans
     /// <summary>The bytes of the batches that contain a range of offsets. The result takes ownership of the slice.</summary>
     public Records RecordsOf(long first, long last)
     {
-        var start = _seen.Find(batch => batch.Last >= first).Start;
-        var end = _seen.FindLast(batch => batch.First <= last).End;
+        var start = _batchPositions.Find(batch => batch.Last >= first).Start;
+        var end = _batchPositions.FindLast(batch => batch.First <= last).End;
         return new Records(new SubSlice(slice, start, end - start));
     }
 

@@ -29,7 +29,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     /// <summary>The topic setting that allows share groups to write dead letters.</summary>
     public const string AllowSetting = "errors.deadletterqueue.group.enable";
 
-    private const string Prefix = "dlq.";
+    private const string TopicPrefix = "dlq.";
     private const string HeaderPrefix = "__dlq.errors.";
     private const short AllInSync = -1;
 
@@ -39,19 +39,19 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     /// <summary>An upper bound for the overhead of one record and its batch, beyond key, value and headers.</summary>
     private const int FramingBytes = 128;
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan RetryBackoff = TimeSpan.FromMilliseconds(100);
 
     /// <summary>
     /// How long a write is retried: enough for a change of the topic's leader. The group's acknowledgements in the partition wait meanwhile.
     /// </summary>
-    private static readonly TimeSpan WaitTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan WarningInterval = TimeSpan.FromMinutes(1);
 
     private readonly ILogger _logger = broker.Logs.CreateLogger<DeadLetters>();
 
     /// <summary>The groups whose last dead letters were not written, with the time of the last warning.</summary>
-    private readonly ConcurrentDictionary<string, long> _warned = new();
+    private readonly ConcurrentDictionary<string, long> _lastWarningByGroup = new();
 
     /// <param name="Codec">The compression of the batch that holds the record.</param>
     private sealed record Letter(long Offset, CompressionCodec Codec, byte[]? Key, byte[]? Value, List<KeyValuePair<string, byte[]?>> Headers)
@@ -74,15 +74,15 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
             return endOffset;
         }
 
-        var problem = Validate(topicName);
+        var problem = ValidateTopic(topicName);
         try
         {
             if (problem is null)
             {
                 var copiesRecords = groupConfig.GetValueOrDefault(CopySetting) == "true";
-                foreach (var batch in Batches(topicName, Read(id, source, letters, copiesRecords)))
+                foreach (var batch in SplitIntoBatches(topicName, ReadLetters(id, source, letters, copiesRecords)))
                 {
-                    problem = await SendAsync(topicName, id.Partition, Build(batch));
+                    problem = await SendBatchAsync(topicName, id.Partition, BuildBatch(batch));
                     if (problem is not null)
                     {
                         break;
@@ -99,24 +99,24 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
 
         if (problem is null)
         {
-            _warned.TryRemove(id.Group, out _);
+            _lastWarningByGroup.TryRemove(id.Group, out _);
             return endOffset;
         }
 
-        if (!_warned.TryGetValue(id.Group, out var lastWarning) || broker.Replicas.Time.GetElapsedTime(lastWarning) > WarningInterval)
+        if (!_lastWarningByGroup.TryGetValue(id.Group, out var lastWarning) || broker.Replicas.Time.GetElapsedTime(lastWarning) > WarningInterval)
         {
-            _warned[id.Group] = broker.Replicas.Time.GetTimestamp();
+            _lastWarningByGroup[id.Group] = broker.Replicas.Time.GetTimestamp();
             NotWritten(_logger, id.Group, source.TopicPartition, writtenEndOffset, topicName, problem);
         }
 
         return writtenEndOffset;
     }
 
-    private string? Validate(string name)
+    private string? ValidateTopic(string name)
     {
-        if (!name.StartsWith(Prefix, StringComparison.Ordinal))
+        if (!name.StartsWith(TopicPrefix, StringComparison.Ordinal))
         {
-            return $"the names of dead-letter topics begin with {Prefix}";
+            return $"the names of dead-letter topics begin with {TopicPrefix}";
         }
 
         if (broker.Image.FindTopic(name) is null)
@@ -133,7 +133,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     }
 
     /// <summary>No batch is too large for the topic unless its only record is.</summary>
-    private IEnumerable<List<Letter>> Batches(string name, IEnumerable<Letter> letters)
+    private IEnumerable<List<Letter>> SplitIntoBatches(string name, IEnumerable<Letter> letters)
     {
         var maxMessageBytes = int.Parse(broker.Configs.TopicValue(broker.Image, name, "max.message.bytes")!, CultureInfo.InvariantCulture);
         var limit = Math.Min(BatchBytes, maxMessageBytes);
@@ -158,7 +158,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         }
     }
 
-    private byte[] Build(List<Letter> batch)
+    private byte[] BuildBatch(List<Letter> batch)
     {
         // A large record is alone in its batch, and may have fitted its own topic only because it was compressed.
         var codec = batch.Count == 1 ? batch[0].Codec : CompressionCodec.None;
@@ -172,16 +172,16 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         return builder.Build();
     }
 
-    private static IEnumerable<Letter> Read(SharePartitionId id, Replica source, IReadOnlyList<DeadLetter> letters, bool copiesRecords) =>
+    private static IEnumerable<Letter> ReadLetters(SharePartitionId id, Replica source, IReadOnlyList<DeadLetter> letters, bool copiesRecords) =>
         from letter in letters
-        from record in Read(source, letter, copiesRecords)
-        select new Letter(record.Offset, record.Codec, record.Key, record.Value, HeadersOf(id, source.TopicPartition, record.Offset, letter));
+        from record in ReadRecords(source, letter, copiesRecords)
+        select new Letter(record.Offset, record.Codec, record.Key, record.Value, CreateHeaders(id, source.TopicPartition, record.Offset, letter));
 
     /// <summary>
     /// Reads the records of a range that still exist after compaction and retention. Records of a damaged batch have neither key nor value.
     /// </summary>
     /// <exception cref="InvalidDataException">The log cannot be read at the moment.</exception>
-    private static List<(long Offset, CompressionCodec Codec, byte[]? Key, byte[]? Value)> Read(Replica source, DeadLetter letter, bool copiesRecords)
+    private static List<(long Offset, CompressionCodec Codec, byte[]? Key, byte[]? Value)> ReadRecords(Replica source, DeadLetter letter, bool copiesRecords)
     {
         var records = new List<(long, CompressionCodec, byte[]?, byte[]?)>();
         var nextOffset = letter.First;
@@ -208,7 +208,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
                 break;
             }
 
-            var batches = BatchEnumerator.HeadersOf(slice).TakeWhile(batch => batch.Header.BaseOffset <= letter.Last);
+            var batches = BatchEnumerator.ReadHeaders(slice).TakeWhile(batch => batch.Header.BaseOffset <= letter.Last);
             foreach (var (header, position) in batches)
             {
                 nextOffset = Math.Max(nextOffset, header.BaseOffset);
@@ -250,7 +250,7 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         }
     }
 
-    private static List<KeyValuePair<string, byte[]?>> HeadersOf(SharePartitionId id, TopicPartition source, long offset, DeadLetter letter)
+    private static List<KeyValuePair<string, byte[]?>> CreateHeaders(SharePartitionId id, TopicPartition source, long offset, DeadLetter letter)
     {
         return
         [
@@ -266,18 +266,18 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
     }
 
     /// <returns>Null when the batch is written.</returns>
-    private async Task<string?> SendAsync(string name, int sourcePartition, byte[] batch)
+    private async Task<string?> SendBatchAsync(string name, int sourcePartition, byte[] batch)
     {
         var started = broker.Replicas.Time.GetTimestamp();
         while (true)
         {
             var (problem, isRetriable) = await ProduceOnceAsync(name, sourcePartition, batch);
-            if (!isRetriable || broker.Replicas.Time.GetElapsedTime(started) > WaitTimeout)
+            if (!isRetriable || broker.Replicas.Time.GetElapsedTime(started) > RetryTimeout)
             {
                 return problem;
             }
 
-            await Task.Delay(Pause, broker.Replicas.Time);
+            await Task.Delay(RetryBackoff, broker.Replicas.Time);
         }
     }
 
@@ -299,12 +299,12 @@ public sealed partial class DeadLetters(BrokerContext broker, BrokerRequests oth
         var request = new ProduceRequest
         {
             Acks = AllInSync,
-            TimeoutMs = (int)Timeout.TotalMilliseconds,
+            TimeoutMs = (int)RequestTimeout.TotalMilliseconds,
             TopicData = [new() { Name = name, TopicId = topic.Id, PartitionData = [partitionData] }],
         };
         try
         {
-            var response = await others.RequestAsync(registration.Leader, request, Timeout, CancellationToken.None);
+            var response = await others.RequestAsync(registration.Leader, request, RequestTimeout, CancellationToken.None);
             var result = response.Responses[0].PartitionResponses[0];
             if (result.ErrorCode == ErrorCode.None)
             {

@@ -51,7 +51,7 @@ public readonly record struct InFlight(long First, long Last, DeliveryState Stat
 internal sealed class InFlightList
 {
     private readonly List<InFlight> _ranges = [];
-    private readonly List<InFlight> _changed = [];
+    private readonly List<InFlight> _replacements = [];
 
     public int Count => _ranges.Count;
 
@@ -97,12 +97,12 @@ internal sealed class InFlightList
     {
         var begin = IndexOf(first);
         var end = begin;
-        _changed.Clear();
+        _replacements.Clear();
         if (begin > 0)
         {
             // Include the neighbours, because they may merge with the new entries.
             begin--;
-            _changed.Add(_ranges[begin]);
+            _replacements.Add(_ranges[begin]);
         }
 
         for (; end < _ranges.Count && _ranges[end].First <= last; end++)
@@ -110,23 +110,23 @@ internal sealed class InFlightList
             var range = _ranges[end];
             if (range.First < first)
             {
-                Put(range with { Last = first - 1 });
+                AddReplacement(range with { Last = first - 1 });
             }
 
-            change(range with { First = Math.Max(range.First, first), Last = Math.Min(range.Last, last) }, Put);
+            change(range with { First = Math.Max(range.First, first), Last = Math.Min(range.Last, last) }, AddReplacement);
             if (range.Last > last)
             {
-                Put(range with { First = last + 1 });
+                AddReplacement(range with { First = last + 1 });
             }
         }
 
         if (end < _ranges.Count)
         {
-            Put(_ranges[end]);
+            AddReplacement(_ranges[end]);
             end++;
         }
 
-        Replace(begin, end);
+        ApplyReplacements(begin, end);
     }
 
     /// <summary>Drops what lies below an offset.</summary>
@@ -145,38 +145,38 @@ internal sealed class InFlightList
     /// <summary>Rewrites all entries.</summary>
     public void ChangeAll(Func<InFlight, InFlight> change)
     {
-        _changed.Clear();
+        _replacements.Clear();
         foreach (var range in _ranges)
         {
-            Put(change(range));
+            AddReplacement(change(range));
         }
 
-        Replace(0, _ranges.Count);
+        ApplyReplacements(0, _ranges.Count);
     }
 
-    private void Put(InFlight range)
+    private void AddReplacement(InFlight range)
     {
-        if (_changed.Count > 0 && _changed[^1].Continues(range))
+        if (_replacements.Count > 0 && _replacements[^1].Continues(range))
         {
-            _changed[^1] = _changed[^1] with { Last = range.Last };
+            _replacements[^1] = _replacements[^1] with { Last = range.Last };
         }
         else
         {
-            _changed.Add(range);
+            _replacements.Add(range);
         }
     }
 
-    private void Replace(int begin, int end)
+    private void ApplyReplacements(int begin, int end)
     {
-        var overwriteCount = Math.Min(end - begin, _changed.Count);
+        var overwriteCount = Math.Min(end - begin, _replacements.Count);
         for (var index = 0; index < overwriteCount; index++)
         {
-            _ranges[begin + index] = _changed[index];
+            _ranges[begin + index] = _replacements[index];
         }
 
-        if (overwriteCount < _changed.Count)
+        if (overwriteCount < _replacements.Count)
         {
-            _ranges.InsertRange(begin + overwriteCount, _changed.Skip(overwriteCount));
+            _ranges.InsertRange(begin + overwriteCount, _replacements.Skip(overwriteCount));
         }
         else
         {

@@ -6,19 +6,19 @@ namespace Milena.Broker.Sharing;
 /// <remarks>Keys are compared by a 64-bit hash. A collision only makes two keys wait for each other needlessly.</remarks>
 internal sealed class KeyOrder
 {
-    private readonly Dictionary<long, ulong> _keys = [];
-    private readonly HashSet<ulong> _busy = [];
+    private readonly Dictionary<long, ulong> _keyHashByOffset = [];
+    private readonly HashSet<ulong> _blockedKeys = [];
 
     /// <summary>Begins to give out records from an offset on.</summary>
     /// <param name="flight">The records in flight. Acquired and waiting records hold back later records of their keys.</param>
     public void Begin(IEnumerable<InFlight> flight, long startOffset, long from, long nowMs)
     {
-        foreach (var completedOffset in _keys.Keys.Where(offset => offset < startOffset).ToList())
+        foreach (var completedOffset in _keyHashByOffset.Keys.Where(offset => offset < startOffset).ToList())
         {
-            _keys.Remove(completedOffset);
+            _keyHashByOffset.Remove(completedOffset);
         }
 
-        _busy.Clear();
+        _blockedKeys.Clear();
         foreach (var range in flight.Where(range => !range.IsDone))
         {
             var canBeAcquiredNow = range.First >= from && range.IsFree(nowMs);
@@ -29,30 +29,30 @@ internal sealed class KeyOrder
 
             for (var offset = range.First; offset <= range.Last; offset++)
             {
-                if (_keys.TryGetValue(offset, out var key))
+                if (_keyHashByOffset.TryGetValue(offset, out var key))
                 {
-                    _busy.Add(key);
+                    _blockedKeys.Add(key);
                 }
             }
         }
     }
 
     /// <summary>
-    /// Stores the key of a record, which must be known before <see cref="MayTake"/> is called. Records without a key are not ordered.
+    /// Stores the key of a record, which must be known before <see cref="TryClaimKey"/> is called. Records without a key are not ordered.
     /// </summary>
-    public void Learn(long offset, ulong key) => _keys[offset] = key;
+    public void SetKeyHash(long offset, ulong key) => _keyHashByOffset[offset] = key;
 
     /// <summary>
     /// Whether a record may be delivered. Call it once per record, in order of offset: the record holds back later records of its key, whatever the
     /// result.
     /// </summary>
-    public bool MayTake(long offset)
+    public bool TryClaimKey(long offset)
     {
-        if (!_keys.TryGetValue(offset, out var key))
+        if (!_keyHashByOffset.TryGetValue(offset, out var key))
         {
             return true;
         }
 
-        return _busy.Add(key);
+        return _blockedKeys.Add(key);
     }
 }

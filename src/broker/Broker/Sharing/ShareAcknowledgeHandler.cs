@@ -12,21 +12,21 @@ public sealed class ShareAcknowledgeHandler(ShareRequests requests, ShareSession
 {
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, ShareAcknowledgeRequest request)
     {
-        if (requests.Check(request.GroupId, request.MemberId) is { Error: not ErrorCode.None } rejection)
+        if (requests.ValidateGroupAndMember(request.GroupId, request.MemberId) is { Error: not ErrorCode.None } rejection)
         {
             return new ShareAcknowledgeResponse { ErrorCode = rejection.Error, ErrorMessage = rejection.Message };
         }
 
         var group = request.GroupId!;
         var member = request.MemberId!;
-        var error = sessions.Continue(
+        var error = sessions.ContinueOrBeginSession(
             group, member, request.ShareSessionEpoch, mayBegin: false, context.Connection, [], [], out var session, out var isLast);
         if (error != ErrorCode.None)
         {
             return new ShareAcknowledgeResponse { ErrorCode = error };
         }
 
-        var response = new ShareAcknowledgeResponse { AcquisitionLockTimeoutMs = requests.LockMsOf(group) };
+        var response = new ShareAcknowledgeResponse { AcquisitionLockTimeoutMs = requests.GetLockDurationMs(group) };
         foreach (var (id, pendingOutcome) in StartAcknowledgements(context, request, group, member))
         {
             var outcome = await pendingOutcome;
@@ -74,7 +74,7 @@ public sealed class ShareAcknowledgeHandler(ShareRequests requests, ShareSession
             response.Responses.Add(topicResponse);
         }
 
-        var (leader, epoch, address) = requests.LeaderOf(context, id, outcome.Error);
+        var (leader, epoch, address) = requests.FindLeaderHint(context, id, outcome.Error);
         topicResponse.Partitions.Add(new()
         {
             PartitionIndex = id.Partition,

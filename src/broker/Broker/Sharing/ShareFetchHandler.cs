@@ -32,25 +32,25 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
             .ToList();
         var forgotten = request.ForgottenTopicsData.SelectMany(
             topic => topic.Partitions.Select(partition => new SharePartitionId(group, topic.TopicId, partition)));
-        var error = sessions.Continue(
+        var error = sessions.ContinueOrBeginSession(
             group, member, request.ShareSessionEpoch, mayBegin: true, context.Connection, requested, forgotten, out var session, out var isLast);
         if (error != ErrorCode.None)
         {
             return new ShareFetchResponse { ErrorCode = error };
         }
 
-        var response = new ShareFetchResponseBuilder(context, requests, requests.LockMsOf(group));
+        var response = new ShareFetchResponseBuilder(context, requests, requests.GetLockDurationMs(group));
         var pendingAcks = StartAcknowledgements(context, request, group, member);
         if (!isLast && !request.IsRenewAck)
         {
             // If the request has acknowledgements, the wait for records ends when their results are ready.
             var allAcknowledged = pendingAcks.Count > 0 ? Task.WhenAll(pendingAcks.Select(ack => ack.Outcome)) : null;
-            await FetchAsync(context, request, session!, response, allAcknowledged);
+            await AcquireOrWaitAsync(context, request, session!, response, allAcknowledged);
         }
 
         foreach (var (id, outcome) in pendingAcks)
         {
-            response.Acknowledged(id, await outcome);
+            response.AddAcknowledgeResult(id, await outcome);
         }
 
         if (isLast)
@@ -68,7 +68,7 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
 
     private ShareRequests.Outcome ValidateRequest(ShareFetchRequest request)
     {
-        var outcome = requests.Check(request.GroupId, request.MemberId);
+        var outcome = requests.ValidateGroupAndMember(request.GroupId, request.MemberId);
         if (outcome.Error != ErrorCode.None)
         {
             return outcome;
@@ -112,14 +112,14 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
     }
 
     /// <param name="acknowledged">Ends the wait for records; null where the request has no acknowledgements.</param>
-    private async Task FetchAsync(
+    private async Task AcquireOrWaitAsync(
         RequestContext context, ShareFetchRequest request, ShareSession session, ShareFetchResponseBuilder response, Task? acknowledged)
     {
         var started = broker.Time.GetTimestamp();
         var connection = context.Connection;
         var initialWakeCount = connection.WakeCount;
         var partitionIds = sessions.RotatePartitions(session);
-        var mustRespond = Take(context, request, session, partitionIds, response);
+        var mustRespond = AcquireRecords(context, request, session, partitionIds, response);
         if (mustRespond || request.MaxWaitMs <= 0)
         {
             return;
@@ -133,9 +133,9 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
             while (true)
             {
                 changed.Rearm();
-                var hasFailed = Watch(context, partitionIds, watched, changed, response);
+                var hasFailed = WatchPartitions(context, partitionIds, watched, changed, response);
                 var remaining = TimeSpan.FromMilliseconds(request.MaxWaitMs) - broker.Time.GetElapsedTime(started);
-                mustRespond = Take(context, request, session, partitionIds, response);
+                mustRespond = AcquireRecords(context, request, session, partitionIds, response);
                 if (mustRespond || hasFailed || remaining <= TimeSpan.Zero)
                 {
                     return;
@@ -167,17 +167,17 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
     /// epoch changes.
     /// </summary>
     /// <returns>True if a partition is not served, which the consumer must learn.</returns>
-    private bool Watch(
+    private bool WatchPartitions(
         RequestContext context, IReadOnlyList<SharePartitionId> partitionIds, List<SharedPartition> watched, FetchWait changed,
         ShareFetchResponseBuilder response)
     {
         var hasFailed = false;
         foreach (var id in partitionIds)
         {
-            var lookup = requests.Find(context, id, out var partition);
+            var lookup = requests.FindPartition(context, id, out var partition);
             if (lookup.Error != ErrorCode.None)
             {
-                response.Failed(id, lookup);
+                response.AddFetchError(id, lookup);
                 hasFailed = true;
             }
             else if (!watched.Contains(partition!))
@@ -192,7 +192,7 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
     }
 
     /// <returns>Whether the consumer is to be served now.</returns>
-    private bool Take(
+    private bool AcquireRecords(
         RequestContext context, ShareFetchRequest request, ShareSession session, IReadOnlyList<SharePartitionId> partitionIds,
         ShareFetchResponseBuilder response)
     {
@@ -205,10 +205,10 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
         var atLeastOneBatch = true;
         foreach (var id in partitionIds)
         {
-            var lookup = requests.Find(context, id, out var partition);
+            var lookup = requests.FindPartition(context, id, out var partition);
             if (lookup.Error != ErrorCode.None)
             {
-                response.Failed(id, lookup);
+                response.AddFetchError(id, lookup);
                 mustRespond = true;
                 continue;
             }
@@ -224,7 +224,7 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
                 var acquired = partition!.Acquire(session.Member, (int)remainingRecords, remainingBytes, atLeastOneBatch, isStrict);
                 if (acquired is { } read)
                 {
-                    response.Acquired(id, read);
+                    response.AddAcquiredRecords(id, read);
                     remainingRecords -= read.Count;
                     remainingBytes -= read.Records.Length;
                     atLeastOneBatch = false;
@@ -233,13 +233,13 @@ public sealed class ShareFetchHandler(BrokerContext broker, ShareRequests reques
                 else if (partition.FindBlockingDamage() is { } damage)
                 {
                     var message = $"The offsets {damage.From} to {damage.To - 1} are damaged, and the partition has no other replica.";
-                    response.Failed(id, new ShareRequests.Outcome(ErrorCode.CorruptMessage, message));
+                    response.AddFetchError(id, new ShareRequests.Outcome(ErrorCode.CorruptMessage, message));
                     mustRespond = true;
                 }
             }
             catch (LogIOException)
             {
-                response.Failed(id, ErrorCode.KafkaStorageError);
+                response.AddFetchError(id, ErrorCode.KafkaStorageError);
                 mustRespond = true;
             }
         }

@@ -12,9 +12,9 @@ internal sealed class ShareFetchResponseBuilder(RequestContext context, ShareReq
 
     public ShareFetchResponse Response { get; } = new() { AcquisitionLockTimeoutMs = lockMs };
 
-    public void Acquired(SharePartitionId id, in ShareRead read)
+    public void AddAcquiredRecords(SharePartitionId id, in ShareRead read)
     {
-        var data = PartitionOf(id);
+        var data = GetOrAddPartition(id);
         data.Records = read.Records;
         data.AcquiredRecords = [.. read.Acquired.Select(range => new ShareFetchResponse.AcquiredRecordsStruct
         {
@@ -24,23 +24,23 @@ internal sealed class ShareFetchResponseBuilder(RequestContext context, ShareReq
         })];
     }
 
-    public void Failed(SharePartitionId id, ShareRequests.Outcome outcome)
+    public void AddFetchError(SharePartitionId id, ShareRequests.Outcome outcome)
     {
-        var data = PartitionOf(id);
+        var data = GetOrAddPartition(id);
         data.ErrorCode = outcome.Error;
         data.ErrorMessage = outcome.Message;
-        NameLeader(id, data, outcome.Error);
+        AddLeaderHint(id, data, outcome.Error);
     }
 
-    public void Acknowledged(SharePartitionId id, ShareRequests.Outcome outcome)
+    public void AddAcknowledgeResult(SharePartitionId id, ShareRequests.Outcome outcome)
     {
-        var data = PartitionOf(id);
+        var data = GetOrAddPartition(id);
         data.AcknowledgeErrorCode = outcome.Error;
         data.AcknowledgeErrorMessage = outcome.Message;
-        NameLeader(id, data, outcome.Error);
+        AddLeaderHint(id, data, outcome.Error);
     }
 
-    private ShareFetchResponse.PartitionData PartitionOf(SharePartitionId id)
+    private ShareFetchResponse.PartitionData GetOrAddPartition(SharePartitionId id)
     {
         if (_partitions.TryGetValue(id, out var data))
         {
@@ -59,9 +59,9 @@ internal sealed class ShareFetchResponseBuilder(RequestContext context, ShareReq
         return data;
     }
 
-    private void NameLeader(SharePartitionId id, ShareFetchResponse.PartitionData data, ErrorCode error)
+    private void AddLeaderHint(SharePartitionId id, ShareFetchResponse.PartitionData data, ErrorCode error)
     {
-        var (leader, epoch, address) = requests.LeaderOf(context, id, error);
+        var (leader, epoch, address) = requests.FindLeaderHint(context, id, error);
         if (leader >= 0)
         {
             data.CurrentLeader = new() { LeaderId = leader, LeaderEpoch = epoch };

@@ -32,7 +32,7 @@ public sealed class ShareGroupHeartbeatHandler(BrokerContext broker, GroupRoutin
         // A joining member needs the group's latest offsets from the sources of mirrors.
         if (request is { MemberEpoch: 0, SubscribedTopicNames: { } topics } && !broker.Image.Mirrors.IsEmpty)
         {
-            var partitions = topics.Distinct().SelectMany(PartitionsOf);
+            var partitions = topics.Distinct().SelectMany(ListPartitions);
             if (!await broker.TryRefreshOffsetsAsync(request.GroupId, isShare: true, partitions))
             {
                 return new ShareGroupHeartbeatResponse { ErrorCode = ErrorCode.CoordinatorLoadInProgress };
@@ -54,7 +54,7 @@ public sealed class ShareGroupHeartbeatHandler(BrokerContext broker, GroupRoutin
     protected override IResponseMessage Reject(ShareGroupHeartbeatRequest request, short version, ErrorCode error) =>
         new ShareGroupHeartbeatResponse { ErrorCode = error };
 
-    private IEnumerable<TopicPartition> PartitionsOf(string topic) =>
+    private IEnumerable<TopicPartition> ListPartitions(string topic) =>
         Enumerable.Range(0, broker.Image.FindTopic(topic)?.Partitions.Length ?? 0).Select(partition => new TopicPartition(topic, partition));
 }
 

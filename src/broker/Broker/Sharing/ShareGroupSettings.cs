@@ -27,20 +27,20 @@ public sealed class ShareGroupSettings(StaticSettings broker)
 
     public ShareLimits LimitsOf(MetadataImage image, string group)
     {
-        var groupConfig = OwnOf(image, group);
-        var maxRecordLocks = Bounded(
+        var groupConfig = GetGroupConfig(image, group);
+        var maxRecordLocks = GetClampedSetting(
             groupConfig,
             "share.partition.max.record.locks",
             defaultSetting: "group.share.partition.max.record.locks",
             minSetting: "group.share.min.partition.max.record.locks",
             maxSetting: "group.share.max.partition.max.record.locks");
-        var maxDeliveries = Bounded(
+        var maxDeliveries = GetClampedSetting(
             groupConfig,
             "share.delivery.count.limit",
             defaultSetting: "group.share.delivery.count.limit",
             minSetting: "group.share.min.delivery.count.limit",
             maxSetting: "group.share.max.delivery.count.limit");
-        var lockMs = Bounded(
+        var lockMs = GetClampedSetting(
             groupConfig,
             "share.record.lock.duration.ms",
             defaultSetting: "group.share.record.lock.duration.ms",
@@ -48,28 +48,28 @@ public sealed class ShareGroupSettings(StaticSettings broker)
             maxSetting: "group.share.max.record.lock.duration.ms");
         return new ShareLimits(maxRecordLocks, maxDeliveries, lockMs)
         {
-            ReleaseBackoffMs = Number(groupConfig, ReleaseBackoff) ?? 0,
-            MaxReleaseBackoffMs = Number(groupConfig, MaxReleaseBackoff) ?? DefaultMaxReleaseBackoffMs,
+            ReleaseBackoffMs = FindIntSetting(groupConfig, ReleaseBackoff) ?? 0,
+            MaxReleaseBackoffMs = FindIntSetting(groupConfig, MaxReleaseBackoff) ?? DefaultMaxReleaseBackoffMs,
             KeepsDeadLetters = groupConfig.GetValueOrDefault(DeadLetters.TopicSetting) is { Length: > 0 },
             OrdersByKey = groupConfig.GetValueOrDefault(Ordering) == "key",
         };
     }
 
     public static bool SeesOnlyCommitted(MetadataImage image, string group) =>
-        OwnOf(image, group).GetValueOrDefault(IsolationLevel) == "read_committed";
+        GetGroupConfig(image, group).GetValueOrDefault(IsolationLevel) == "read_committed";
 
-    public static string OffsetResetOf(MetadataImage image, string group) => OwnOf(image, group).GetValueOrDefault(OffsetReset) ?? Latest;
+    public static string OffsetResetOf(MetadataImage image, string group) => GetGroupConfig(image, group).GetValueOrDefault(OffsetReset) ?? Latest;
 
     public static bool MayRenew(MetadataImage image, string group) =>
-        OwnOf(image, group).GetValueOrDefault("share.renew.acknowledge.enable") != "false";
+        GetGroupConfig(image, group).GetValueOrDefault("share.renew.acknowledge.enable") != "false";
 
-    private static ImmutableSortedDictionary<string, string> OwnOf(MetadataImage image, string group) =>
+    private static ImmutableSortedDictionary<string, string> GetGroupConfig(MetadataImage image, string group) =>
         image.ConfigOf(new ConfigResource(ConfigResourceType.Group, group));
 
-    private int Bounded(
+    private int GetClampedSetting(
         ImmutableSortedDictionary<string, string> groupConfig, string name, string defaultSetting, string minSetting, string maxSetting)
     {
-        if (Number(groupConfig, name) is not { } value)
+        if (FindIntSetting(groupConfig, name) is not { } value)
         {
             return broker.GetInt(defaultSetting);
         }
@@ -77,7 +77,7 @@ public sealed class ShareGroupSettings(StaticSettings broker)
         return Math.Max(broker.GetInt(minSetting), Math.Min(broker.GetInt(maxSetting), value));
     }
 
-    private static int? Number(ImmutableSortedDictionary<string, string> groupConfig, string name)
+    private static int? FindIntSetting(ImmutableSortedDictionary<string, string> groupConfig, string name)
     {
         if (!groupConfig.TryGetValue(name, out var text))
         {

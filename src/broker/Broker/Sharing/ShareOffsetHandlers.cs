@@ -16,8 +16,8 @@ public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, Group
     : ApiHandler<DescribeShareGroupOffsetsRequest>(
         ApiKey.DescribeShareGroupOffsets, new(0, 1), [new(Operation.Describe, ResourceType.Group), new(Operation.Describe, ResourceType.Topic)])
 {
-    private const long Unknown = -1;
-    private const long Latest = -1;
+    private const long UnknownOffset = -1;
+    private const long LatestTimestamp = -1;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
@@ -42,7 +42,7 @@ public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, Group
             await FillGroupOffsetsAsync(group);
             if (group.ErrorCode == ErrorCode.None)
             {
-                group.Topics.AddRange(deniedTopicsByGroup[group.GroupId].Select(Reject));
+                group.Topics.AddRange(deniedTopicsByGroup[group.GroupId].Select(CreateUnauthorizedTopic));
             }
         }
 
@@ -64,26 +64,26 @@ public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, Group
             foreach (var partition in topic.Partitions.Where(partition => partition.ErrorCode == ErrorCode.None))
             {
                 var id = new SharePartitionId(group.GroupId, topic.TopicId, partition.PartitionIndex);
-                lookups.Add(FillAsync(id, partition));
+                lookups.Add(FillOffsetAndLagAsync(id, partition));
             }
         }
 
         return Task.WhenAll(lookups);
     }
 
-    private static DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseTopic Reject(
+    private static DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseTopic CreateUnauthorizedTopic(
         DescribeShareGroupOffsetsRequest.DescribeShareGroupOffsetsRequestTopic topic) => new()
         {
             TopicName = topic.TopicName,
             Partitions = topic.Partitions.ConvertAll(partition => new DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponsePartition
             {
                 PartitionIndex = partition,
-                StartOffset = Unknown,
+                StartOffset = UnknownOffset,
                 ErrorCode = ErrorCode.TopicAuthorizationFailed,
             }),
         };
 
-    private async Task FillAsync(
+    private async Task FillOffsetAndLagAsync(
         SharePartitionId id, DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponsePartition partition)
     {
         var request = new ReadShareGroupStateSummaryRequest
@@ -108,14 +108,14 @@ public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, Group
             return;
         }
 
-        var end = await EndOffsetAsync(id);
+        var end = await GetEndOffsetAsync(id);
         if (end >= 0)
         {
             partition.Lag = Math.Max(0, end - summary.StartOffset - summary.DeliveryCompleteCount);
         }
     }
 
-    private async Task<long> EndOffsetAsync(SharePartitionId id)
+    private async Task<long> GetEndOffsetAsync(SharePartitionId id)
     {
         if (broker.FindLeader(id.TopicId, id.Partition, currentLeaderEpoch: -1, out var replica) == ErrorCode.None)
         {
@@ -125,7 +125,7 @@ public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, Group
         if (broker.Image.FindTopic(id.TopicId) is not { } topic || topic.Find(id.Partition) is not { Leader: >= 0 } registration
             || registration.Leader == broker.BrokerId)
         {
-            return Unknown;
+            return UnknownOffset;
         }
 
         try
@@ -133,14 +133,14 @@ public sealed class DescribeShareGroupOffsetsHandler(BrokerContext broker, Group
             var request = new ListOffsetsRequest
             {
                 ReplicaId = -1,
-                Topics = [new() { Name = topic.Name, Partitions = [new() { PartitionIndex = id.Partition, Timestamp = Latest }] }]
+                Topics = [new() { Name = topic.Name, Partitions = [new() { PartitionIndex = id.Partition, Timestamp = LatestTimestamp }] }]
             };
             var response = await otherBrokers.RequestAsync(registration.Leader, request, Timeout, CancellationToken.None);
-            return response.Topics[0].Partitions[0] is { ErrorCode: ErrorCode.None } found ? found.Offset : Unknown;
+            return response.Topics[0].Partitions[0] is { ErrorCode: ErrorCode.None } found ? found.Offset : UnknownOffset;
         }
         catch (Exception e) when (BrokerRequests.IsNoResponse(e))
         {
-            return Unknown;
+            return UnknownOffset;
         }
     }
 }

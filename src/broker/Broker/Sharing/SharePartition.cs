@@ -79,8 +79,8 @@ public sealed class SharePartition
     /// <summary>How long records are held back that the dead-letter topic has not taken.</summary>
     private const int DeadLetterPauseMs = 1000;
 
-    private readonly InFlightList _flight = new();
-    private readonly KeyOrder _keys = new();
+    private readonly InFlightList _inFlight = new();
+    private readonly KeyOrder _keyOrder = new();
     private readonly List<DeadLetter> _deadLetters = [];
     private bool _hasChanges;
 
@@ -91,10 +91,10 @@ public sealed class SharePartition
         foreach (var batch in batches.Where(batch => batch.Last >= startOffset))
         {
             // Offsets that the coordinator does not list were in flight and unacknowledged when the former leader stopped.
-            ExtendTo(batch.First - 1);
+            ExtendWindowTo(batch.First - 1);
             var first = Math.Max(batch.First, startOffset);
             var state = (DeliveryState)batch.State;
-            _flight.Add(new(first, batch.Last, state, batch.DeliveryCount, Member: null, UntilMs: 0, IsUnwritten: false));
+            _inFlight.Add(new(first, batch.Last, state, batch.DeliveryCount, Member: null, UntilMs: 0, IsUnwritten: false));
         }
 
         TrimWindow();
@@ -107,22 +107,22 @@ public sealed class SharePartition
     public long StartOffset { get; private set; }
 
     /// <summary>Nothing from here on was given to a consumer.</summary>
-    public long EndOffset => _flight.Count > 0 ? _flight[_flight.Count - 1].Last + 1 : StartOffset;
+    public long EndOffset => _inFlight.Count > 0 ? _inFlight[_inFlight.Count - 1].Last + 1 : StartOffset;
 
     /// <summary>True if there are changes for the share coordinator to persist.</summary>
     public bool HasChanges => _hasChanges;
 
     /// <summary>The number of ranges in flight. It bounds the cost of an operation.</summary>
-    public int RangeCount => _flight.Count;
+    public int RangeCount => _inFlight.Count;
 
     /// <summary>The offset from which to read the log for a consumer; null if no record is free and the window is full.</summary>
     public long? NextOffset(long nowMs)
     {
-        for (var index = 0; index < _flight.Count; index++)
+        for (var index = 0; index < _inFlight.Count; index++)
         {
-            if (_flight[index].IsFree(nowMs))
+            if (_inFlight[index].IsFree(nowMs))
             {
-                return _flight[index].First;
+                return _inFlight[index].First;
             }
         }
 
@@ -140,11 +140,11 @@ public sealed class SharePartition
         var next = Math.Max(from, StartOffset);
         if (Limits.OrdersByKey)
         {
-            _keys.Begin(Flight, StartOffset, next, nowMs);
+            _keyOrder.Begin(Flight, StartOffset, next, nowMs);
         }
 
-        var keyOrder = Limits.OrdersByKey ? _keys : null;
-        var acquisition = new Acquisition(member, maxRecords, isStrict, nowMs, Limits, keyOrder, GiveUp);
+        var keyOrder = Limits.OrdersByKey ? _keyOrder : null;
+        var acquisition = new Acquisition(member, maxRecords, isStrict, nowMs, Limits, keyOrder, ArchiveOrDeadLetter);
         foreach (var batch in batches.Where(batch => batch.Last >= from))
         {
             if (acquisition.IsFull)
@@ -153,28 +153,28 @@ public sealed class SharePartition
             }
 
             // The response holds consecutive batches, so it ends at a batch that has nothing for this consumer.
-            if (acquisition.Count > 0 && !HasFree(Math.Max(next, batch.First), batch.Last, nowMs))
+            if (acquisition.Count > 0 && !HasFreeRecord(Math.Max(next, batch.First), batch.Last, nowMs))
             {
                 break;
             }
 
-            var last = LastWithin(batch.Last);
+            var last = ClampToWindow(batch.Last);
             if (last < next)
             {
                 break;
             }
 
-            ExtendTo(last);
+            ExtendWindowTo(last);
             if (batch.First > next)
             {
                 // Compaction has removed the offsets before this batch.
-                _flight.Change(next, Math.Min(batch.First - 1, last), ArchiveIfFree);
+                _inFlight.Change(next, Math.Min(batch.First - 1, last), ArchiveIfFree);
                 next = batch.First;
             }
 
             if (next <= last)
             {
-                _flight.Change(next, last, batch.HasRecords ? acquisition.Take : ArchiveIfFree);
+                _inFlight.Change(next, last, batch.HasRecords ? acquisition.Take : ArchiveIfFree);
             }
 
             next = last + 1;
@@ -186,13 +186,13 @@ public sealed class SharePartition
 
         void ArchiveIfFree(InFlight range, Action<InFlight> put)
         {
-            var replacement = range.IsFree(nowMs) ? Done(range, DeliveryState.Archived) : range;
+            var replacement = range.IsFree(nowMs) ? UnlockWithState(range, DeliveryState.Archived) : range;
             put(replacement);
         }
     }
 
     /// <summary>Stores the hash of a record's key, if records are ordered by key. Call it before the record's batch is processed.</summary>
-    public void SetKeyHash(long offset, ulong key) => _keys.Learn(offset, key);
+    public void SetKeyHash(long offset, ulong key) => _keyOrder.SetKeyHash(offset, key);
 
     /// <summary>Applies a consumer's acknowledgements, either all of them or none.</summary>
     /// <param name="acknowledgements">In order, none of an offset twice; see <see cref="AcknowledgementRules"/>.</param>
@@ -201,7 +201,7 @@ public sealed class SharePartition
     {
         foreach (var acknowledgement in acknowledgements)
         {
-            if (!Has(member, Math.Max(acknowledgement.First, StartOffset), acknowledgement.Last))
+            if (!IsAcquiredBy(member, Math.Max(acknowledgement.First, StartOffset), acknowledgement.Last))
             {
                 return ErrorCode.InvalidRecordState;
             }
@@ -219,35 +219,35 @@ public sealed class SharePartition
     private void AcknowledgeRange(Acknowledgement acknowledgement, long nowMs)
     {
         var (first, last, types) = acknowledgement;
-        _flight.Change(Math.Max(first, StartOffset), last, (range, put) =>
+        _inFlight.Change(Math.Max(first, StartOffset), last, (range, put) =>
         {
             if (types.Count == 1)
             {
-                put(OnResponse(range, (AcknowledgeType)types[0], nowMs));
+                put(ApplyAcknowledgement(range, (AcknowledgeType)types[0], nowMs));
                 return;
             }
 
             for (var offset = range.First; offset <= range.Last; offset++)
             {
                 var type = (AcknowledgeType)types[(int)(offset - first)];
-                put(OnResponse(range with { First = offset, Last = offset }, type, nowMs));
+                put(ApplyAcknowledgement(range with { First = offset, Last = offset }, type, nowMs));
             }
         });
     }
 
     /// <summary>Releases all records of a consumer that is gone.</summary>
-    public void Release(string member, long nowMs) => GiveBack(range => range.Member == member, nowMs);
+    public void Release(string member, long nowMs) => ReleaseMatchingRanges(range => range.Member == member, nowMs);
 
     /// <summary>Releases the records whose locks have expired.</summary>
-    public void Expire(long nowMs) => GiveBack(range => range.UntilMs <= nowMs, nowMs);
+    public void Expire(long nowMs) => ReleaseMatchingRanges(range => range.UntilMs <= nowMs, nowMs);
 
     /// <summary>When <see cref="Expire"/> has something to do, or a record that was held back may be given out; null where that is never.</summary>
     public long? NextDueMs(long nowMs)
     {
         long? due = null;
-        for (var index = 0; index < _flight.Count; index++)
+        for (var index = 0; index < _inFlight.Count; index++)
         {
-            var range = _flight[index];
+            var range = _inFlight[index];
             var isBackingOff = range.State == DeliveryState.Available && range.UntilMs > nowMs;
             if (range.State == DeliveryState.Acquired || isBackingOff)
             {
@@ -263,7 +263,7 @@ public sealed class SharePartition
     {
         if (logStartOffset > StartOffset)
         {
-            _flight.DropBelow(logStartOffset);
+            _inFlight.DropBelow(logStartOffset);
             StartOffset = logStartOffset;
             _hasChanges = true;
             TrimWindow();
@@ -291,17 +291,17 @@ public sealed class SharePartition
         foreach (var letter in letters.Where(letter => letter.Last >= StartOffset))
         {
             _hasChanges = true;
-            _flight.Change(Math.Max(letter.First, StartOffset), letter.Last, (range, put) =>
+            _inFlight.Change(Math.Max(letter.First, StartOffset), letter.Last, (range, put) =>
             {
                 var firstUnwritten = Math.Clamp(writtenEndOffset, range.First, range.Last + 1);
                 if (firstUnwritten > range.First)
                 {
-                    put(Done(range with { Last = firstUnwritten - 1 }, DeliveryState.Archived));
+                    put(UnlockWithState(range with { Last = firstUnwritten - 1 }, DeliveryState.Archived));
                 }
 
                 if (firstUnwritten <= range.Last)
                 {
-                    put(Done(range with { First = firstUnwritten }, DeliveryState.Available) with { UntilMs = nowMs + DeadLetterPauseMs });
+                    put(UnlockWithState(range with { First = firstUnwritten }, DeliveryState.Available) with { UntilMs = nowMs + DeadLetterPauseMs });
                 }
             });
         }
@@ -320,7 +320,7 @@ public sealed class SharePartition
         _hasChanges = false;
         var batches = new List<StateBatch>();
         var completeCount = 0L;
-        _flight.ChangeAll(range =>
+        _inFlight.ChangeAll(range =>
         {
             if (range.IsDone)
             {
@@ -340,11 +340,11 @@ public sealed class SharePartition
     }
 
     /// <summary>The state of each record in flight, for tests.</summary>
-    public IEnumerable<InFlight> Flight => Enumerable.Range(0, _flight.Count).Select(index => _flight[index]);
+    public IEnumerable<InFlight> Flight => Enumerable.Range(0, _inFlight.Count).Select(index => _inFlight[index]);
 
-    private static InFlight Done(InFlight range, DeliveryState state) => range with { State = state, Member = null, UntilMs = 0, IsUnwritten = true };
+    private static InFlight UnlockWithState(InFlight range, DeliveryState state) => range with { State = state, Member = null, UntilMs = 0, IsUnwritten = true };
 
-    private InFlight OnResponse(InFlight range, AcknowledgeType type, long nowMs)
+    private InFlight ApplyAcknowledgement(InFlight range, AcknowledgeType type, long nowMs)
     {
         if (type == AcknowledgeType.Renew)
         {
@@ -354,38 +354,38 @@ public sealed class SharePartition
         _hasChanges = true;
         return type switch
         {
-            AcknowledgeType.Accept => Done(range, DeliveryState.Acknowledged),
-            AcknowledgeType.Release => Freed(range, nowMs),
-            AcknowledgeType.Reject => GiveUp(range, isRejected: true),
-            _ => Done(range, DeliveryState.Archived),
+            AcknowledgeType.Accept => UnlockWithState(range, DeliveryState.Acknowledged),
+            AcknowledgeType.Release => ReleaseRange(range, nowMs),
+            AcknowledgeType.Reject => ArchiveOrDeadLetter(range, isRejected: true),
+            _ => UnlockWithState(range, DeliveryState.Archived),
         };
     }
 
-    private InFlight Freed(InFlight range, long nowMs)
+    private InFlight ReleaseRange(InFlight range, long nowMs)
     {
         if (range.Deliveries >= Limits.MaxDeliveries)
         {
-            return GiveUp(range, isRejected: false);
+            return ArchiveOrDeadLetter(range, isRejected: false);
         }
 
         var availableAtMs = Limits.ReleaseBackoffMs == 0 ? 0 : nowMs + Limits.BackoffOf(range.Deliveries);
-        return Done(range, DeliveryState.Available) with { UntilMs = availableAtMs };
+        return UnlockWithState(range, DeliveryState.Available) with { UntilMs = availableAtMs };
     }
 
-    private InFlight GiveUp(InFlight range, bool isRejected)
+    private InFlight ArchiveOrDeadLetter(InFlight range, bool isRejected)
     {
         if (!Limits.KeepsDeadLetters)
         {
-            return Done(range, DeliveryState.Archived);
+            return UnlockWithState(range, DeliveryState.Archived);
         }
 
         _deadLetters.Add(new(range.First, range.Last, range.Deliveries, isRejected));
-        return Done(range, DeliveryState.Archiving);
+        return UnlockWithState(range, DeliveryState.Archiving);
     }
 
-    private void GiveBack(Func<InFlight, bool> shouldRelease, long nowMs)
+    private void ReleaseMatchingRanges(Func<InFlight, bool> shouldRelease, long nowMs)
     {
-        _flight.ChangeAll(range =>
+        _inFlight.ChangeAll(range =>
         {
             if (range.State != DeliveryState.Acquired || !shouldRelease(range))
             {
@@ -393,21 +393,21 @@ public sealed class SharePartition
             }
 
             _hasChanges = true;
-            return Freed(range, nowMs);
+            return ReleaseRange(range, nowMs);
         });
         TrimWindow();
     }
 
-    private bool Has(string member, long first, long last)
+    private bool IsAcquiredBy(string member, long first, long last)
     {
         if (last >= EndOffset)
         {
             return false;
         }
 
-        for (var index = _flight.IndexOf(first); index < _flight.Count && _flight[index].First <= last; index++)
+        for (var index = _inFlight.IndexOf(first); index < _inFlight.Count && _inFlight[index].First <= last; index++)
         {
-            if (_flight[index].State != DeliveryState.Acquired || _flight[index].Member != member)
+            if (_inFlight[index].State != DeliveryState.Acquired || _inFlight[index].Member != member)
             {
                 return false;
             }
@@ -416,16 +416,16 @@ public sealed class SharePartition
         return true;
     }
 
-    private bool HasFree(long first, long last, long nowMs)
+    private bool HasFreeRecord(long first, long last, long nowMs)
     {
         if (last >= EndOffset)
         {
             return true;
         }
 
-        for (var index = _flight.IndexOf(first); index < _flight.Count && _flight[index].First <= last; index++)
+        for (var index = _inFlight.IndexOf(first); index < _inFlight.Count && _inFlight[index].First <= last; index++)
         {
-            if (_flight[index].IsFree(nowMs))
+            if (_inFlight[index].IsFree(nowMs))
             {
                 return true;
             }
@@ -435,7 +435,7 @@ public sealed class SharePartition
     }
 
     /// <summary>How far a batch may be given out: new records only while few enough are in flight.</summary>
-    private long LastWithin(long last)
+    private long ClampToWindow(long last)
     {
         if (last < EndOffset)
         {
@@ -450,11 +450,11 @@ public sealed class SharePartition
         return Math.Min(last, StartOffset + MaxWindow - 1);
     }
 
-    private void ExtendTo(long last)
+    private void ExtendWindowTo(long last)
     {
         if (last >= EndOffset)
         {
-            _flight.Add(new(EndOffset, last, DeliveryState.Available, Deliveries: 0, Member: null, UntilMs: 0, IsUnwritten: false));
+            _inFlight.Add(new(EndOffset, last, DeliveryState.Available, Deliveries: 0, Member: null, UntilMs: 0, IsUnwritten: false));
         }
     }
 
@@ -462,21 +462,21 @@ public sealed class SharePartition
     private void TrimWindow()
     {
         var completeRanges = 0;
-        while (completeRanges < _flight.Count && _flight[completeRanges].IsDone)
+        while (completeRanges < _inFlight.Count && _inFlight[completeRanges].IsDone)
         {
             completeRanges++;
         }
 
         if (completeRanges > 0)
         {
-            StartOffset = _flight[completeRanges - 1].Last + 1;
-            _flight.DropBelow(StartOffset);
+            StartOffset = _inFlight[completeRanges - 1].Last + 1;
+            _inFlight.DropBelow(StartOffset);
             _hasChanges = true;
         }
 
-        while (_flight.Count > 0 && _flight[_flight.Count - 1] is { State: DeliveryState.Available, Deliveries: 0 })
+        while (_inFlight.Count > 0 && _inFlight[_inFlight.Count - 1] is { State: DeliveryState.Available, Deliveries: 0 })
         {
-            _flight.DropLast();
+            _inFlight.DropLast();
         }
     }
 }

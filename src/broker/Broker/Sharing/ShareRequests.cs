@@ -18,7 +18,7 @@ public sealed class ShareRequests(BrokerContext broker, SharedPartitions partiti
     internal SharedPartitions Partitions => partitions;
 
     /// <summary>What is wrong with the request as a whole.</summary>
-    internal Outcome Check(string? group, string? member)
+    internal Outcome ValidateGroupAndMember(string? group, string? member)
     {
         if (!Features.SharesGroups(broker.Image))
         {
@@ -38,10 +38,10 @@ public sealed class ShareRequests(BrokerContext broker, SharedPartitions partiti
         return ErrorCode.None;
     }
 
-    internal int LockMsOf(string group) => partitions.Settings.LimitsOf(broker.Image, group).LockMs;
+    internal int GetLockDurationMs(string group) => partitions.Settings.LimitsOf(broker.Image, group).LockMs;
 
     /// <summary>Finds the partition for a client that may read its topic.</summary>
-    internal Outcome Find(RequestContext context, SharePartitionId id, out SharedPartition? partition)
+    internal Outcome FindPartition(RequestContext context, SharePartitionId id, out SharedPartition? partition)
     {
         partition = null;
         if (broker.Image.FindTopic(id.TopicId) is not { } topic)
@@ -54,7 +54,7 @@ public sealed class ShareRequests(BrokerContext broker, SharedPartitions partiti
             return ErrorCode.TopicAuthorizationFailed;
         }
 
-        return partitions.Find(id, out partition);
+        return partitions.FindOrCreate(id, out partition);
     }
 
     /// <summary>Applies a consumer's acknowledgements for one partition.</summary>
@@ -67,7 +67,7 @@ public sealed class ShareRequests(BrokerContext broker, SharedPartitions partiti
             return new(ErrorCode.InvalidRequest, reason);
         }
 
-        var lookup = Find(context, id, out var partition);
+        var lookup = FindPartition(context, id, out var partition);
         if (lookup.Error != ErrorCode.None)
         {
             return lookup;
@@ -77,7 +77,7 @@ public sealed class ShareRequests(BrokerContext broker, SharedPartitions partiti
     }
 
     /// <summary>The leader that a client is to ask instead of this broker.</summary>
-    internal (int Leader, int Epoch, BrokerAddress? Address) LeaderOf(RequestContext context, SharePartitionId id, ErrorCode error)
+    internal (int Leader, int Epoch, BrokerAddress? Address) FindLeaderHint(RequestContext context, SharePartitionId id, ErrorCode error)
     {
         if (error is not (ErrorCode.NotLeaderOrFollower or ErrorCode.FencedLeaderEpoch)
             || broker.Image.FindTopic(id.TopicId)?.Find(id.Partition) is not { } registration)

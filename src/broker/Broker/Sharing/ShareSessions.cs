@@ -9,7 +9,7 @@ namespace Milena.Broker.Sharing;
 internal sealed class ShareSession(string group, string member, ClientConnection connection)
 {
     private readonly HashSet<SharePartitionId> _partitions = [];
-    private int _turn;
+    private int _rotationCount;
 
     public string Group => group;
 
@@ -40,8 +40,8 @@ internal sealed class ShareSession(string group, string member, ClientConnection
         }
 
         // The mask keeps the index from becoming negative when the counter overflows.
-        var first = (_turn & int.MaxValue) % _partitions.Count;
-        _turn++;
+        var first = (_rotationCount & int.MaxValue) % _partitions.Count;
+        _rotationCount++;
         return [.. _partitions.Skip(first), .. _partitions.Take(first)];
     }
 }
@@ -71,7 +71,7 @@ public sealed class ShareSessions(SharedPartitions partitions, int maxSessions)
     /// <summary>Finds the session of a request, or begins one.</summary>
     /// <param name="mayBegin">False for acknowledgements, which are about what was fetched before.</param>
     /// <param name="isLast">The consumer ends the session: the caller calls <see cref="End"/> when its acknowledgements are taken.</param>
-    internal ErrorCode Continue(
+    internal ErrorCode ContinueOrBeginSession(
         string group, string member, int epoch, bool mayBegin, ClientConnection connection,
         IEnumerable<SharePartitionId> named, IEnumerable<SharePartitionId> forgotten, out ShareSession? session, out bool isLast)
     {
@@ -142,9 +142,9 @@ public sealed class ShareSessions(SharedPartitions partitions, int maxSessions)
             partitions.FindExisting(id)?.Release(session.Member);
         }
 
-        if (IsIdle(session.Group))
+        if (IsGroupIdle(session.Group))
         {
-            _ = partitions.ForgetAsync(session.Group, () => IsIdle(session.Group));
+            _ = partitions.RemoveIdleGroupAsync(session.Group, () => IsGroupIdle(session.Group));
         }
     }
 
@@ -156,7 +156,7 @@ public sealed class ShareSessions(SharedPartitions partitions, int maxSessions)
         }
     }
 
-    private bool IsIdle(string group)
+    private bool IsGroupIdle(string group)
     {
         lock (_gate)
         {

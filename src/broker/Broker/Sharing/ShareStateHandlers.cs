@@ -63,11 +63,11 @@ public sealed class ShareStateHandler<TRequest, TResponse, TResult>(
             }
         }
 
-        return Merge(responses, failed);
+        return MergeResponses(responses, failed);
     }
 
     protected override IResponseMessage Reject(TRequest request, short version, ErrorCode error) =>
-        Merge([], [.. idsOf(request).Distinct().Select(id => (id, error))]);
+        MergeResponses([], [.. idsOf(request).Distinct().Select(id => (id, error))]);
 
     private bool IsKnownPartition(SharePartitionId id) =>
         broker.Image.FindTopic(id.TopicId)?.Find(id.Partition) is not null;
@@ -75,7 +75,7 @@ public sealed class ShareStateHandler<TRequest, TResponse, TResult>(
     private TopicPartition? FindCoordinatorPartition(SharePartitionId id) =>
         IsKnownPartition(id) ? states.PartitionOf(id) : null;
 
-    private TResponse Merge(List<TResponse> responses, List<(SharePartitionId Id, ErrorCode Error)> failed)
+    private TResponse MergeResponses(List<TResponse> responses, List<(SharePartitionId Id, ErrorCode Error)> failed)
     {
         var results = responses.SelectMany(resultsOf).SelectMany(topic => topic.Results.Select(result => (topic.TopicId, Result: result)));
         var failures = failed.Select(entry => (entry.Id.TopicId, Result: failure(entry.Id.Partition, entry.Error)));

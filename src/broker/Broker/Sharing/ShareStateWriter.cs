@@ -8,7 +8,7 @@ namespace Milena.Broker.Sharing;
 /// Persists the state of one share partition at its share coordinator. One write runs at a time; changes made meanwhile go together into the next
 /// write.
 /// </summary>
-/// <remarks><see cref="Write"/> and <see cref="WhenIdle"/> are called with the owner's lock held.</remarks>
+/// <remarks><see cref="ScheduleWrite"/> and <see cref="WhenIdle"/> are called with the owner's lock held.</remarks>
 /// <param name="take">What is to be written; null for nothing.</param>
 internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states, TimeProvider time, Func<Task<ShareChange?>> take)
 {
@@ -16,27 +16,27 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(500);
 
     /// <summary>How long temporary errors are retried. It covers a move of the coordinator, and clients wait no longer for a response.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan RetryTimeout = TimeSpan.FromSeconds(15);
 
     private readonly Lock _gate = new();
     private int _stateEpoch;
-    private TaskCompletionSource<ErrorCode>? _next;
+    private TaskCompletionSource<ErrorCode>? _nextWrite;
     private bool _isWriting;
 
     /// <summary>The error of a failed write. Its changes are lost, so nothing after it may be written or confirmed.</summary>
     private ErrorCode _failure;
 
     /// <summary>Writes all changes made so far.</summary>
-    public Task<ErrorCode> Write()
+    public Task<ErrorCode> ScheduleWrite()
     {
         lock (_gate)
         {
-            _next ??= new TaskCompletionSource<ErrorCode>(TaskCreationOptions.RunContinuationsAsynchronously);
-            var written = _next.Task;
+            _nextWrite ??= new TaskCompletionSource<ErrorCode>(TaskCreationOptions.RunContinuationsAsynchronously);
+            var written = _nextWrite.Task;
             if (!_isWriting)
             {
                 _isWriting = true;
-                _ = Task.Run(WriteAllAsync);
+                _ = Task.Run(RunWriteLoopAsync);
             }
 
             return written;
@@ -47,7 +47,7 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
     {
         lock (_gate)
         {
-            return _isWriting ? Write() : Task.CompletedTask;
+            return _isWriting ? ScheduleWrite() : Task.CompletedTask;
         }
     }
 
@@ -59,7 +59,7 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
             Topics = [new() { TopicId = owner.Id.TopicId, Partitions = [new() { Partition = owner.Id.Partition, LeaderEpoch = owner.LeaderEpoch }] }],
         };
         ReadShareGroupStateResponse.PartitionResult? state = null;
-        var error = await RequestAsync(request, response =>
+        var error = await SendWithRetriesAsync(request, response =>
         {
             state = response.Results[0].Partitions[0];
             return state.ErrorCode;
@@ -98,10 +98,10 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
             GroupId = owner.Id.Group,
             Topics = [new() { TopicId = owner.Id.TopicId, Partitions = [partition] }],
         };
-        return RequestAsync(request, response => response.Results[0].Partitions[0].ErrorCode);
+        return SendWithRetriesAsync(request, response => response.Results[0].Partitions[0].ErrorCode);
     }
 
-    private async Task WriteAllAsync()
+    private async Task RunWriteLoopAsync()
     {
         while (true)
         {
@@ -109,8 +109,8 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
             lock (_gate)
             {
                 // Swap before the changes are taken: later changes belong to the next write.
-                written = _next;
-                _next = null;
+                written = _nextWrite;
+                _nextWrite = null;
                 if (written is null)
                 {
                     _isWriting = false;
@@ -146,12 +146,12 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
         catch (Exception e)
         {
             // Return an error instead of throwing, because consumers wait for the result.
-            return owner.Report(e);
+            return owner.ReportFailure(e);
         }
     }
 
     /// <summary>Asks until the coordinator has responded, wherever it is by then.</summary>
-    private async Task<ErrorCode> RequestAsync<TResponse>(IRequestMessage<TResponse> request, Func<TResponse, ErrorCode> errorOf)
+    private async Task<ErrorCode> SendWithRetriesAsync<TResponse>(IRequestMessage<TResponse> request, Func<TResponse, ErrorCode> errorOf)
         where TResponse : class, IResponseMessage
     {
         var started = time.GetTimestamp();
@@ -172,7 +172,7 @@ internal sealed class ShareStateWriter(SharedPartition owner, ShareStates states
                 return ErrorCode.NotLeaderOrFollower;
             }
 
-            if (time.GetElapsedTime(started) > Timeout)
+            if (time.GetElapsedTime(started) > RetryTimeout)
             {
                 return ErrorCode.CoordinatorNotAvailable;
             }

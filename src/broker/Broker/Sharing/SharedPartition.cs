@@ -26,7 +26,7 @@ internal sealed partial class SharedPartition : IDisposable
     private readonly ShareStateWriter _writer;
     private readonly ITimer _timer;
     private SharePartition? _partition;
-    private object? _limitsOf;
+    private object? _limitsImage;
     private long? _damagedOffset;
     private long _timerDueMs = long.MaxValue;
 
@@ -45,9 +45,9 @@ internal sealed partial class SharedPartition : IDisposable
         _broker = broker;
         _settings = settings;
         _deadLetters = deadLetters;
-        _timer = broker.Time.CreateTimer(_ => Expire(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        _timer = broker.Time.CreateTimer(_ => ExpireLocks(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         _writer = new ShareStateWriter(this, states, broker.Time, TakeChangesAsync);
-        _ = Task.Run(LoadAsync);
+        _ = Task.Run(LoadStateAsync);
     }
 
     public SharePartitionId Id { get; }
@@ -87,15 +87,15 @@ internal sealed partial class SharedPartition : IDisposable
             }
 
             var image = _broker.Image;
-            if (!ReferenceEquals(_limitsOf, image))
+            if (!ReferenceEquals(_limitsImage, image))
             {
                 _partition.Limits = _settings.LimitsOf(image, Id.Group);
-                _limitsOf = image;
+                _limitsImage = image;
             }
 
             var isReadCommitted = ShareGroupSettings.SeesOnlyCommitted(image, Id.Group);
             var read = AcquireFromLog(_partition, member, maxRecords, maxBytes, atLeastOneBatch, isStrict, isReadCommitted);
-            Follow();
+            PersistAndUpdateTimer();
             return read;
         }
     }
@@ -142,7 +142,7 @@ internal sealed partial class SharedPartition : IDisposable
                 return Task.FromResult(error);
             }
 
-            written = Follow();
+            written = PersistAndUpdateTimer();
         }
 
         Waiters.Wake();
@@ -155,7 +155,7 @@ internal sealed partial class SharedPartition : IDisposable
         lock (_gate)
         {
             _partition?.Release(member, NowMs);
-            Follow();
+            PersistAndUpdateTimer();
         }
 
         Waiters.Wake();
@@ -186,7 +186,7 @@ internal sealed partial class SharedPartition : IDisposable
 
     /// <summary>Logs an exception that no step expects.</summary>
     /// <returns>The error code for consumers.</returns>
-    public ErrorCode Report(Exception exception)
+    public ErrorCode ReportFailure(Exception exception)
     {
         Failed(_broker.Logs.CreateLogger<SharedPartition>(), exception, Id.Group, Replica.TopicPartition);
         return ErrorCode.UnknownServerError;
@@ -286,7 +286,7 @@ internal sealed partial class SharedPartition : IDisposable
         });
 
     /// <summary>Called after each change: persists the change, and sets the timer earlier if it would fire too late.</summary>
-    private Task<ErrorCode> Follow()
+    private Task<ErrorCode> PersistAndUpdateTimer()
     {
         if (_partition is not { } partition)
         {
@@ -300,7 +300,7 @@ internal sealed partial class SharedPartition : IDisposable
             SetTimer(partition, NowMs);
         }
 
-        return partition.HasChanges ? _writer.Write() : Task.FromResult(ErrorCode.None);
+        return partition.HasChanges ? _writer.ScheduleWrite() : Task.FromResult(ErrorCode.None);
     }
 
     private void SetTimer(SharePartition partition, long nowMs)
@@ -312,7 +312,7 @@ internal sealed partial class SharedPartition : IDisposable
         }
     }
 
-    private void Expire()
+    private void ExpireLocks()
     {
         lock (_gate)
         {
@@ -323,7 +323,7 @@ internal sealed partial class SharedPartition : IDisposable
             }
 
             _partition.Expire(NowMs);
-            Follow();
+            PersistAndUpdateTimer();
         }
 
         Waiters.Wake();
@@ -357,7 +357,7 @@ internal sealed partial class SharedPartition : IDisposable
         }
     }
 
-    private async Task LoadAsync()
+    private async Task LoadStateAsync()
     {
         if (Replica.Log.Settings.RemoteStorageEnable)
         {
@@ -371,7 +371,7 @@ internal sealed partial class SharedPartition : IDisposable
             if (error == ErrorCode.None && start < 0)
             {
                 // The group's first fetch decides the start offset. Persist it, so that no later leader decides again.
-                start = FirstOffset();
+                start = ChooseInitialOffset();
                 error = await _writer.WriteAsync(new ShareChange(start, 0, []));
             }
 
@@ -405,11 +405,11 @@ internal sealed partial class SharedPartition : IDisposable
         }
         catch (Exception e)
         {
-            End(Report(e));
+            End(ReportFailure(e));
         }
     }
 
-    private long FirstOffset()
+    private long ChooseInitialOffset()
     {
         var reset = ShareGroupSettings.OffsetResetOf(_broker.Image, Id.Group);
         var log = Replica.Log;

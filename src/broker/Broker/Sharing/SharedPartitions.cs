@@ -20,14 +20,14 @@ public sealed class SharedPartitions
         _deadLetters = deadLetters;
         _settings = new ShareGroupSettings(broker.Settings);
         broker.Replicas.Directory.LeadershipChanged += replica =>
-            ForgetWhere(partition => partition.Replica.TopicPartition == replica.TopicPartition && !partition.IsLeading);
+            RemovePartitionsWhere(partition => partition.Replica.TopicPartition == replica.TopicPartition && !partition.IsLeading);
     }
 
     internal ShareGroupSettings Settings => _settings;
 
     /// <summary>The partition as the group consumes it here; made at the first fetch.</summary>
     /// <returns>Why this broker does not serve it, if it does not.</returns>
-    internal ErrorCode Find(SharePartitionId id, out SharedPartition? partition)
+    internal ErrorCode FindOrCreate(SharePartitionId id, out SharedPartition? partition)
     {
         partition = null;
         var error = _broker.FindLeader(id.TopicId, id.Partition, currentLeaderEpoch: -1, out var replica);
@@ -47,7 +47,7 @@ public sealed class SharedPartitions
                 }
 
                 // The error that ended the partition is reported once. The next fetch starts from the persisted state.
-                Remove(partition, ErrorCode.NotLeaderOrFollower);
+                RemoveAndEnd(partition, ErrorCode.NotLeaderOrFollower);
                 if (partition.Error != ErrorCode.NotLeaderOrFollower)
                 {
                     return partition.Error;
@@ -72,27 +72,27 @@ public sealed class SharedPartitions
     /// learns.
     /// </summary>
     /// <param name="isIdle">Checked again after all changes are persisted.</param>
-    internal async Task ForgetAsync(string group, Func<bool> isIdle)
+    internal async Task RemoveIdleGroupAsync(string group, Func<bool> isIdle)
     {
         foreach (var partition in _partitions.Values.Where(partition => partition.Id.Group == group).ToList())
         {
             await partition.WhenWrittenAsync();
             if (isIdle())
             {
-                Remove(partition, ErrorCode.NotLeaderOrFollower);
+                RemoveAndEnd(partition, ErrorCode.NotLeaderOrFollower);
             }
         }
     }
 
-    private void ForgetWhere(Func<SharedPartition, bool> isObsolete)
+    private void RemovePartitionsWhere(Func<SharedPartition, bool> isObsolete)
     {
         foreach (var partition in _partitions.Values.Where(isObsolete))
         {
-            Remove(partition, ErrorCode.NotLeaderOrFollower);
+            RemoveAndEnd(partition, ErrorCode.NotLeaderOrFollower);
         }
     }
 
-    private void Remove(SharedPartition partition, ErrorCode error)
+    private void RemoveAndEnd(SharedPartition partition, ErrorCode error)
     {
         _partitions.TryRemove(new KeyValuePair<SharePartitionId, SharedPartition>(partition.Id, partition));
         partition.End(error);

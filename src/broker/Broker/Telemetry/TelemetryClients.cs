@@ -18,7 +18,7 @@ namespace Milena.Broker.Telemetry;
 public sealed partial class TelemetryClients(BrokerContext broker)
 {
     private readonly ConditionalWeakTable<ClientConnection, Client> _clients = [];
-    private readonly ConditionalWeakTable<ImmutableSortedDictionary<string, string>, MetricsSubscription> _parsed = [];
+    private readonly ConditionalWeakTable<ImmutableSortedDictionary<string, string>, MetricsSubscription> _parsedSubscriptions = [];
     private volatile Snapshot _snapshot = new(MetadataImage.Empty.Configs, []);
 
     private sealed record Snapshot(object Configs, MetricsSubscription[] Subscriptions);
@@ -45,7 +45,7 @@ public sealed partial class TelemetryClients(BrokerContext broker)
                 var subscriptions = configs
                     .Where(config => config.Key.Type == ConfigResourceType.ClientMetrics)
                     .OrderBy(config => config.Key.Name, StringComparer.Ordinal)
-                    .Select(config => _parsed.GetValue(config.Value, settings => new MetricsSubscription(settings)));
+                    .Select(config => _parsedSubscriptions.GetValue(config.Value, settings => new MetricsSubscription(settings)));
                 snapshot = new Snapshot(configs, [.. subscriptions]);
                 _snapshot = snapshot;
             }
@@ -54,7 +54,7 @@ public sealed partial class TelemetryClients(BrokerContext broker)
         }
     }
 
-    internal Client Of(RequestContext context, Guid instanceId)
+    internal Client GetOrCreateClient(RequestContext context, Guid instanceId)
     {
         var connection = context.Connection;
         var subscriptions = Subscriptions;
@@ -78,7 +78,7 @@ public sealed partial class TelemetryClients(BrokerContext broker)
     private AskedMetrics MergeSubscriptions(MetricsSubscription[] subscriptions, MetricsClient client)
     {
         var selected = subscriptions
-            .Where(subscription => Selects(subscription, client))
+            .Where(subscription => IsClientSelected(subscription, client))
             .DefaultIfEmpty(MetricsSubscription.None)
             .ToList();
         var prefixes = selected
@@ -94,7 +94,7 @@ public sealed partial class TelemetryClients(BrokerContext broker)
         return new AskedMetrics(prefixes, selected.Min(subscription => subscription.IntervalMs));
     }
 
-    private bool Selects(MetricsSubscription subscription, MetricsClient client)
+    private bool IsClientSelected(MetricsSubscription subscription, MetricsClient client)
     {
         try
         {

@@ -14,7 +14,7 @@ public sealed class GetTelemetrySubscriptionsHandler(BrokerContext broker, Telem
     protected override ValueTask<IResponseMessage?> HandleAsync(RequestContext context, GetTelemetrySubscriptionsRequest request)
     {
         var instanceId = request.ClientInstanceId == Guid.Empty ? Uuid.New(Random.Shared) : request.ClientInstanceId;
-        var client = clients.Of(context, instanceId);
+        var client = clients.GetOrCreateClient(context, instanceId);
         return ResponseTo(new GetTelemetrySubscriptionsResponse
         {
             ClientInstanceId = client.InstanceId,
@@ -45,11 +45,11 @@ public sealed partial class PushTelemetryHandler(BrokerContext broker, Telemetry
             return ResponseTo(new PushTelemetryResponse { ErrorCode = ErrorCode.InvalidRequest });
         }
 
-        var client = clients.Of(context, request.ClientInstanceId);
-        return ResponseTo(new PushTelemetryResponse { ErrorCode = Push(client, request) });
+        var client = clients.GetOrCreateClient(context, request.ClientInstanceId);
+        return ResponseTo(new PushTelemetryResponse { ErrorCode = AcceptPush(client, request) });
     }
 
-    private ErrorCode Push(TelemetryClients.Client client, PushTelemetryRequest request)
+    private ErrorCode AcceptPush(TelemetryClients.Client client, PushTelemetryRequest request)
     {
         if (client.HasTerminated)
         {
@@ -86,10 +86,10 @@ public sealed partial class PushTelemetryHandler(BrokerContext broker, Telemetry
             return ErrorCode.None;
         }
 
-        return Deliver(client, codec, request.Metrics.Span, maxBytes);
+        return DeliverMetrics(client, codec, request.Metrics.Span, maxBytes);
     }
 
-    private ErrorCode Deliver(TelemetryClients.Client client, CompressionCodec codec, ReadOnlySpan<byte> metrics, int maxBytes)
+    private ErrorCode DeliverMetrics(TelemetryClients.Client client, CompressionCodec codec, ReadOnlySpan<byte> metrics, int maxBytes)
     {
         if (broker.ClientMetrics is not { } receiver)
         {

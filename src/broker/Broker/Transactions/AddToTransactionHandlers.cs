@@ -30,7 +30,7 @@ public sealed class AddPartitionsToTxnHandler(BrokerContext broker, TransactionR
                 return new AddPartitionsToTxnResponse { ErrorCode = error };
             }
 
-            var additions = request.Transactions.Select(transaction => AddKnownAsync(transaction, context.ApiVersion));
+            var additions = request.Transactions.Select(transaction => AddKnownPartitionsAsync(transaction, context.ApiVersion));
             var results = await Task.WhenAll(additions);
             return new AddPartitionsToTxnResponse { ResultsByTransaction = [.. results] };
         }
@@ -42,8 +42,8 @@ public sealed class AddPartitionsToTxnHandler(BrokerContext broker, TransactionR
             ProducerEpoch = request.V3AndBelowProducerEpoch,
             Topics = request.V3AndBelowTopics,
         };
-        var result = Reject(context, clientTransaction);
-        result ??= await RequestAsync(clientTransaction, context.ApiVersion);
+        var result = ValidateTransaction(context, clientTransaction);
+        result ??= await SendToCoordinatorAsync(clientTransaction, context.ApiVersion);
         foreach (var partition in result.TopicResults.SelectMany(topic => topic.ResultsByPartition))
         {
             partition.PartitionErrorCode = TransactionRouting.ForVersion(partition.PartitionErrorCode, context.ApiVersion, ProducerFencedVersion);
@@ -53,7 +53,7 @@ public sealed class AddPartitionsToTxnHandler(BrokerContext broker, TransactionR
     }
 
     /// <returns>Null if all partitions may be added. As in Kafka, one refused partition fails all the others.</returns>
-    private AddPartitionsToTxnResponse.AddPartitionsToTxnResult? Reject(
+    private AddPartitionsToTxnResponse.AddPartitionsToTxnResult? ValidateTransaction(
         RequestContext context, AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction transaction)
     {
         var rejection = context.Check(Operation.Write, Resource.TransactionalId(transaction.TransactionalId));
@@ -83,38 +83,38 @@ public sealed class AddPartitionsToTxnHandler(BrokerContext broker, TransactionR
             return ErrorCode.TopicAuthorizationFailed;
         }
 
-        if (ReadOnlyTopics.Rejects(broker.Image, partition.Topic))
+        if (ReadOnlyTopics.RejectsWrites(broker.Image, partition.Topic))
         {
             return ReadOnlyTopics.Error;
         }
 
-        return IsKnown(partition) ? ErrorCode.None : ErrorCode.UnknownTopicOrPartition;
+        return IsKnownPartition(partition) ? ErrorCode.None : ErrorCode.UnknownTopicOrPartition;
     }
 
     /// <remarks>
     /// Refuses unknown partitions. The asking broker may have seen a new topic before this broker. When the transaction ends, this broker would take
     /// the topic for a deleted one, and write no marker to it.
     /// </remarks>
-    private async Task<AddPartitionsToTxnResponse.AddPartitionsToTxnResult> AddKnownAsync(
+    private async Task<AddPartitionsToTxnResponse.AddPartitionsToTxnResult> AddKnownPartitionsAsync(
         AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction transaction, short version)
     {
         if (transaction.VerifyOnly || AreAllPartitionsKnown(transaction))
         {
-            return await RequestAsync(transaction, version);
+            return await SendToCoordinatorAsync(transaction, version);
         }
 
         return TransactionResponses.Of(
             transaction,
-            partition => IsKnown(partition) ? ErrorCode.OperationNotAttempted : ErrorCode.UnknownTopicOrPartition);
+            partition => IsKnownPartition(partition) ? ErrorCode.OperationNotAttempted : ErrorCode.UnknownTopicOrPartition);
     }
 
     private bool AreAllPartitionsKnown(AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction transaction) =>
         transaction.Topics.TrueForAll(
-            topic => topic.Partitions.TrueForAll(partition => IsKnown(new(topic.Name, partition))));
+            topic => topic.Partitions.TrueForAll(partition => IsKnownPartition(new(topic.Name, partition))));
 
-    private bool IsKnown(TopicPartition partition) => broker.Image.FindTopic(partition.Topic)?.Find(partition.Partition) is not null;
+    private bool IsKnownPartition(TopicPartition partition) => broker.Image.FindTopic(partition.Topic)?.Find(partition.Partition) is not null;
 
-    private async Task<AddPartitionsToTxnResponse.AddPartitionsToTxnResult> RequestAsync(
+    private async Task<AddPartitionsToTxnResponse.AddPartitionsToTxnResult> SendToCoordinatorAsync(
         AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction transaction, short version)
     {
         var result = await routing.RequestAsync(transaction.TransactionalId, new AddPartitionsToTxnRequest { Transactions = [transaction] }, version);
@@ -138,11 +138,11 @@ public sealed class AddOffsetsToTxnHandler(BrokerContext broker, TransactionRout
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, AddOffsetsToTxnRequest request)
     {
-        var error = await AddAsync(context, request);
+        var error = await AddOffsetsPartitionAsync(context, request);
         return new AddOffsetsToTxnResponse { ErrorCode = TransactionRouting.ForVersion(error, context.ApiVersion, ProducerFencedVersion) };
     }
 
-    private async Task<ErrorCode> AddAsync(RequestContext context, AddOffsetsToTxnRequest request)
+    private async Task<ErrorCode> AddOffsetsPartitionAsync(RequestContext context, AddOffsetsToTxnRequest request)
     {
         if (!context.Allows(Operation.Write, Resource.TransactionalId(request.TransactionalId)))
         {

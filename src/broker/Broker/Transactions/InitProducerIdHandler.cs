@@ -26,50 +26,50 @@ public sealed class InitProducerIdHandler(BrokerContext broker, TransactionRouti
         var hasProducerEpoch = request.ProducerEpoch >= 0;
         if (request.TransactionalId is "" || hasProducerId != hasProducerEpoch)
         {
-            return Reject(ErrorCode.InvalidRequest);
+            return CreateErrorResponse(ErrorCode.InvalidRequest);
         }
 
         if (request.TransactionalId is { } transactionalId)
         {
             if (!context.Allows(Operation.Write, Resource.TransactionalId(transactionalId)))
             {
-                return Reject(ErrorCode.TransactionalIdAuthorizationFailed);
+                return CreateErrorResponse(ErrorCode.TransactionalIdAuthorizationFailed);
             }
 
-            return await InitiateAsync(context, transactionalId, request);
+            return await InitTransactionalProducerAsync(context, transactionalId, request);
         }
 
         // A client that may write to some topic may do so without duplicates (KIP-679).
         if (!context.AllowsOnAny(Operation.Write, ResourceType.Topic) && !context.Allows(Operation.IdempotentWrite, Resource.Cluster))
         {
-            return Reject(ErrorCode.ClusterAuthorizationFailed);
+            return CreateErrorResponse(ErrorCode.ClusterAuthorizationFailed);
         }
 
         var (error, id) = await ids.TakeAsync(context.Connection.Closed);
         if (error != ErrorCode.None)
         {
-            return Reject(error);
+            return CreateErrorResponse(error);
         }
 
         return new InitProducerIdResponse { ProducerId = id, ProducerEpoch = 0 };
     }
 
-    private async Task<InitProducerIdResponse> InitiateAsync(RequestContext context, string transactionalId, InitProducerIdRequest request)
+    private async Task<InitProducerIdResponse> InitTransactionalProducerAsync(RequestContext context, string transactionalId, InitProducerIdRequest request)
     {
         if (routing.PartitionOf(transactionalId) is not { } partition
             || broker.Image.FindTopic(partition.Topic)?.Find(partition.Partition)?.Leader != broker.BrokerId)
         {
-            return Reject(ErrorCode.NotCoordinator);
+            return CreateErrorResponse(ErrorCode.NotCoordinator);
         }
 
         // The coordinator needs a spare id for a new transactional id, and to replace a used-up or retired one. It serves others without one.
         var allocation = await ids.TakeAsync(context.Connection.Closed);
         long? spareProducerId = allocation.Error == ErrorCode.None ? allocation.Id : null;
         var result = await routing.RequestAsync(transactionalId, request, context.ApiVersion, spareProducerId);
-        var response = (InitProducerIdResponse?)result.Response ?? Reject(result.Error);
+        var response = (InitProducerIdResponse?)result.Response ?? CreateErrorResponse(result.Error);
         response.ErrorCode = TransactionRouting.ForVersion(response.ErrorCode, context.ApiVersion, ProducerFencedVersion);
         return response;
     }
 
-    private static InitProducerIdResponse Reject(ErrorCode error) => new() { ErrorCode = error, ProducerId = -1, ProducerEpoch = -1 };
+    private static InitProducerIdResponse CreateErrorResponse(ErrorCode error) => new() { ErrorCode = error, ProducerId = -1, ProducerEpoch = -1 };
 }

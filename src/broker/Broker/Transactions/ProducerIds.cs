@@ -10,8 +10,8 @@ public sealed class ProducerIds(BrokerContext broker) : IDisposable
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
     private readonly SemaphoreSlim _gate = new(1);
-    private long _next;
-    private long _end;
+    private long _nextId;
+    private long _blockEnd;
 
     public void Dispose() => _gate.Dispose();
 
@@ -21,18 +21,18 @@ public sealed class ProducerIds(BrokerContext broker) : IDisposable
         await _gate.WaitAsync(cancellation);
         try
         {
-            var needsBlock = _next == _end || MirrorIdentities.IsRetired(_next, broker.Image.NextProducerId);
+            var needsBlock = _nextId == _blockEnd || MirrorIdentities.IsRetired(_nextId, broker.Image.NextProducerId);
             if (needsBlock)
             {
-                var error = await RefillAsync();
+                var error = await AllocateBlockAsync();
                 if (error != ErrorCode.None)
                 {
                     return (error, -1);
                 }
             }
 
-            var id = _next;
-            _next++;
+            var id = _nextId;
+            _nextId++;
             return (ErrorCode.None, id);
         }
         finally
@@ -41,7 +41,7 @@ public sealed class ProducerIds(BrokerContext broker) : IDisposable
         }
     }
 
-    private async Task<ErrorCode> RefillAsync()
+    private async Task<ErrorCode> AllocateBlockAsync()
     {
         var self = broker.Image.Brokers.GetValueOrDefault(broker.BrokerId);
         var request = new AllocateProducerIdsRequest { BrokerId = broker.BrokerId, BrokerEpoch = self?.Epoch ?? -1 };
@@ -53,8 +53,8 @@ public sealed class ProducerIds(BrokerContext broker) : IDisposable
                 return ErrorCode.CoordinatorLoadInProgress;
             }
 
-            _next = block.ProducerIdStart;
-            _end = block.ProducerIdStart + block.ProducerIdLen;
+            _nextId = block.ProducerIdStart;
+            _blockEnd = block.ProducerIdStart + block.ProducerIdLen;
             return ErrorCode.None;
         }
         catch (Exception e) when (ControllerClient.IsNoResponse(e))

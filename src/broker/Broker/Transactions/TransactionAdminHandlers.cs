@@ -49,11 +49,11 @@ public sealed class DescribeTransactionsHandler(TransactionRouting routing) : Ap
 {
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, DescribeTransactionsRequest request)
     {
-        var states = await Task.WhenAll(request.TransactionalIds.Select(id => DescribeAsync(context, id)));
+        var states = await Task.WhenAll(request.TransactionalIds.Select(id => DescribeTransactionAsync(context, id)));
         return new DescribeTransactionsResponse { TransactionStates = [.. states] };
     }
 
-    private async Task<DescribeTransactionsResponse.TransactionStateStruct> DescribeAsync(RequestContext context, string id)
+    private async Task<DescribeTransactionsResponse.TransactionStateStruct> DescribeTransactionAsync(RequestContext context, string id)
     {
         var error = context.Check(Operation.Describe, Resource.TransactionalId(id));
         if (error != ErrorCode.None)
@@ -83,11 +83,11 @@ public sealed class DescribeProducersHandler(BrokerContext broker) : ApiHandler<
             Topics = request.Topics.ConvertAll(topic => new DescribeProducersResponse.TopicResponse
             {
                 Name = topic.Name,
-                Partitions = topic.PartitionIndexes.ConvertAll(partition => Describe(context, new TopicPartition(topic.Name, partition))),
+                Partitions = topic.PartitionIndexes.ConvertAll(partition => DescribePartition(context, new TopicPartition(topic.Name, partition))),
             }),
         });
 
-    private DescribeProducersResponse.PartitionResponse Describe(RequestContext context, TopicPartition partition)
+    private DescribeProducersResponse.PartitionResponse DescribePartition(RequestContext context, TopicPartition partition)
     {
         var error = context.Check(Operation.Read, Resource.Topic(partition.Topic));
         if (error != ErrorCode.None)

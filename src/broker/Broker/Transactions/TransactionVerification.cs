@@ -21,10 +21,10 @@ public sealed class TransactionVerification(
     private const short AbortableVersion = 11;
 
     /// <summary>The version of Produce from which on brokers add partitions to transactions.</summary>
-    private const short AddingVersion = 12;
+    private const short ImplicitAddVersion = 12;
 
     /// <summary>Bounds the cache. A forgotten entry only costs another request to the coordinator.</summary>
-    private const int MaxRemembered = 10_000;
+    private const int MaxCacheEntries = 10_000;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
@@ -36,7 +36,7 @@ public sealed class TransactionVerification(
     /// <summary>
     /// Whether the broker verifies the partitions that clients should have added (<c>transaction.partition.verification.enable</c>).
     /// </summary>
-    private bool Verifies =>
+    private bool IsVerificationEnabled =>
         bool.Parse(ConfigResolver.DynamicValue(broker.Image, broker.BrokerId, VerificationSetting) ?? broker.Settings.GetString(VerificationSetting));
 
     /// <summary>The entry value with which the log may append a transactional batch; null if the coordinator must be asked first.</summary>
@@ -48,7 +48,7 @@ public sealed class TransactionVerification(
             return Storage.Log.AnyTransaction;
         }
 
-        if (produceVersion < AddingVersion && !Verifies)
+        if (produceVersion < ImplicitAddVersion && !IsVerificationEnabled)
         {
             return Storage.Log.AnyTransaction;
         }
@@ -77,15 +77,15 @@ public sealed class TransactionVerification(
             // The previous transaction's marker may arrive while the coordinator is asked, and this transaction's marker after it has responded. The
             // response applies to the log's next transaction only if no marker arrived in between; otherwise ask again.
             var (_, entry) = replica.Log.TransactionOf(producer.Id, producer.Epoch);
-            var error = await VerifyAsync(transactionalId, replica.TopicPartition, producer, produceVersion >= AddingVersion, cancellation);
+            var error = await VerifyAsync(transactionalId, replica.TopicPartition, producer, produceVersion >= ImplicitAddVersion, cancellation);
             if (error != ErrorCode.None)
             {
-                return (ForProducer(error, produceVersion), $"The partition is not in the producer's transaction: {error}.");
+                return (ToProduceError(error, produceVersion), $"The partition is not in the producer's transaction: {error}.");
             }
 
             if (replica.Log.TransactionOf(producer.Id, producer.Epoch).Entry == entry)
             {
-                Remember((replica, producer.Id), (producer.Epoch, entry));
+                CacheVerification((replica, producer.Id), (producer.Epoch, entry));
                 return (ErrorCode.None, null);
             }
         }
@@ -96,7 +96,7 @@ public sealed class TransactionVerification(
     public async Task<ErrorCode> VerifyAsync(
         string transactionalId, TopicPartition partition, TransactionalProducer producer, bool adds, CancellationToken cancellation)
     {
-        if (!adds && !Verifies)
+        if (!adds && !IsVerificationEnabled)
         {
             return ErrorCode.None;
         }
@@ -142,12 +142,12 @@ public sealed class TransactionVerification(
         if (leader == broker.BrokerId)
         {
             var result = await routing.RequestAsync(transactionalId, request, RequestVersion);
-            return result.Response is AddPartitionsToTxnResponse response ? ErrorOf(response) : result.Error;
+            return result.Response is AddPartitionsToTxnResponse response ? GetPartitionError(response) : result.Error;
         }
 
         try
         {
-            return ErrorOf(await requests.RequestAsync(leader, request, Timeout, cancellation));
+            return GetPartitionError(await requests.RequestAsync(leader, request, Timeout, cancellation));
         }
         catch (Exception e) when (BrokerRequests.IsNoResponse(e))
         {
@@ -159,7 +159,7 @@ public sealed class TransactionVerification(
     public static bool MayPass(ErrorCode error) => error is ErrorCode.ConcurrentTransactions or ErrorCode.CoordinatorLoadInProgress
         or ErrorCode.CoordinatorNotAvailable or ErrorCode.NotCoordinator;
 
-    private static ErrorCode ForProducer(ErrorCode error, short produceVersion)
+    private static ErrorCode ToProduceError(ErrorCode error, short produceVersion)
     {
         if (MayPass(error))
         {
@@ -174,9 +174,9 @@ public sealed class TransactionVerification(
         };
     }
 
-    private void Remember((Replica Replica, long ProducerId) key, (short Epoch, long Entry) entry)
+    private void CacheVerification((Replica Replica, long ProducerId) key, (short Epoch, long Entry) entry)
     {
-        if (_verified.Count >= MaxRemembered)
+        if (_verified.Count >= MaxCacheEntries)
         {
             _verified.Clear();
         }
@@ -184,7 +184,7 @@ public sealed class TransactionVerification(
         _verified[key] = entry;
     }
 
-    private static ErrorCode ErrorOf(AddPartitionsToTxnResponse response)
+    private static ErrorCode GetPartitionError(AddPartitionsToTxnResponse response)
     {
         if (response.ErrorCode != ErrorCode.None)
         {

@@ -18,7 +18,7 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
     private const short AbortableVersion = 4;
 
     /// <summary>From this version on the broker adds the partition of the offsets topic to the transaction (KIP-890).</summary>
-    private const short AddingVersion = 5;
+    private const short ImplicitAddVersion = 5;
 
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, TxnOffsetCommitRequest request)
     {
@@ -30,23 +30,23 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
 
         if (error != ErrorCode.None)
         {
-            return Respond(request, (_, _) => error);
+            return BuildResponse(request, (_, _) => error);
         }
 
         // Catch up first, as for OffsetCommit: a name may belong to a new topic by now.
         if (request.GenerationId < 0 && !await broker.TryCatchUpAsync())
         {
-            return Respond(request, (_, _) => ErrorCode.CoordinatorLoadInProgress);
+            return BuildResponse(request, (_, _) => ErrorCode.CoordinatorLoadInProgress);
         }
 
         var errors = new Dictionary<TopicPartition, ErrorCode>();
         var resolvedTopics = ResolveTopics(context, request, errors);
         if (resolvedTopics.Count > 0)
         {
-            await CommitAsync(context, request, resolvedTopics, errors);
+            await CommitOffsetsAsync(context, request, resolvedTopics, errors);
         }
 
-        return Respond(request, (topic, partition) => errors[new(topic, partition)]);
+        return BuildResponse(request, (topic, partition) => errors[new(topic, partition)]);
     }
 
     /// <summary>Takes out what the client may not read, and what does not exist.</summary>
@@ -85,7 +85,7 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
         return resolvedTopics;
     }
 
-    private async Task CommitAsync(
+    private async Task CommitOffsetsAsync(
         RequestContext context,
         TxnOffsetCommitRequest request,
         List<OffsetCommitRequest.OffsetCommitRequestTopic> topics,
@@ -100,7 +100,7 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
             Topics = topics,
         };
         var producer = new TransactionalProducer(request.ProducerId, request.ProducerEpoch);
-        var (error, entry) = await VerifyAsync(context, request, producer);
+        var (error, entry) = await VerifyTransactionAsync(context, request, producer);
         CoordinatorResult result;
         if (error == ErrorCode.None)
         {
@@ -134,7 +134,7 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
     }
 
     /// <returns>None and the <see cref="CoordinatorRequest.Entry"/> for the group coordinator, or the error for the client.</returns>
-    private async Task<(ErrorCode Error, long? Entry)> VerifyAsync(
+    private async Task<(ErrorCode Error, long? Entry)> VerifyTransactionAsync(
         RequestContext context, TxnOffsetCommitRequest request, TransactionalProducer producer)
     {
         if (groups.PartitionOf(request.GroupId) is not { } partition || broker.Replicas.Find(partition) is not { } replica)
@@ -144,7 +144,7 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
 
         // Read the entry before asking the coordinator, because the transaction may end meanwhile. Versions in which the broker adds partitions need
         // no entry: each transaction has its own epoch.
-        var addsPartition = context.ApiVersion >= AddingVersion;
+        var addsPartition = context.ApiVersion >= ImplicitAddVersion;
         long? entry = addsPartition ? null : replica.Log.TransactionOf(producer.Id, producer.Epoch).Entry;
         var error = await transactions.VerifyAsync(request.TransactionalId, partition, producer, addsPartition, context.Connection.Closed);
         return (ToClientError(error, context.ApiVersion), entry);
@@ -165,7 +165,7 @@ public sealed class TxnOffsetCommitHandler(BrokerContext broker, GroupRouting gr
         };
     }
 
-    private static TxnOffsetCommitResponse Respond(TxnOffsetCommitRequest request, Func<string, int, ErrorCode> errorOf) => new()
+    private static TxnOffsetCommitResponse BuildResponse(TxnOffsetCommitRequest request, Func<string, int, ErrorCode> errorOf) => new()
     {
         Topics = request.Topics.ConvertAll(topic => new TxnOffsetCommitResponse.TxnOffsetCommitResponseTopic
         {

@@ -15,14 +15,14 @@ public sealed class WriteTxnMarkersHandler(MarkerWriter writer) : GuardedApiHand
 {
     protected override async ValueTask<IResponseMessage?> HandleAsync(RequestContext context, WriteTxnMarkersRequest request)
     {
-        var results = await Task.WhenAll(request.Markers.Select(WriteAsync));
+        var results = await Task.WhenAll(request.Markers.Select(WriteMarkerAsync));
         return new WriteTxnMarkersResponse { Markers = [.. results] };
     }
 
     protected override IResponseMessage Reject(WriteTxnMarkersRequest request, short version, ErrorCode error) =>
-        new WriteTxnMarkersResponse { Markers = request.Markers.ConvertAll(marker => Respond(marker, _ => error)) };
+        new WriteTxnMarkersResponse { Markers = request.Markers.ConvertAll(marker => CreateMarkerResult(marker, _ => error)) };
 
-    private async Task<WriteTxnMarkersResponse.WritableTxnMarkerResult> WriteAsync(WriteTxnMarkersRequest.WritableTxnMarker request)
+    private async Task<WriteTxnMarkersResponse.WritableTxnMarkerResult> WriteMarkerAsync(WriteTxnMarkersRequest.WritableTxnMarker request)
     {
         var producer = new TransactionalProducer(request.ProducerId, request.ProducerEpoch);
         var type = request.TransactionResult ? ControlRecordType.Commit : ControlRecordType.Abort;
@@ -31,10 +31,10 @@ public sealed class WriteTxnMarkersHandler(MarkerWriter writer) : GuardedApiHand
             .Distinct()
             .ToList();
         var errors = await Task.WhenAll(partitions.Select(partition => writer.WriteAsync(partition, producer, marker, request.TransactionVersion)));
-        return Respond(request, partition => errors[partitions.IndexOf(partition)]);
+        return CreateMarkerResult(request, partition => errors[partitions.IndexOf(partition)]);
     }
 
-    private static WriteTxnMarkersResponse.WritableTxnMarkerResult Respond(
+    private static WriteTxnMarkersResponse.WritableTxnMarkerResult CreateMarkerResult(
         WriteTxnMarkersRequest.WritableTxnMarker request, Func<TopicPartition, ErrorCode> errorOf) => new()
         {
             ProducerId = request.ProducerId,

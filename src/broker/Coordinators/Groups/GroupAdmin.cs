@@ -44,7 +44,7 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
             response.Results.Add(new DeleteGroupsResponse.DeletableGroupResult
             {
                 GroupId = groupId,
-                ErrorCode = Delete(groupId, ref remainingBytes, step),
+                ErrorCode = DeleteGroup(groupId, ref remainingBytes, step),
             });
         }
 
@@ -56,7 +56,7 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
     /// removes as many as fit. The same error is returned while the group's share states are being deleted. If they stayed, a new group of the same
     /// name would start where this one ended.
     /// </returns>
-    private ErrorCode Delete(string groupId, ref long remainingBytes, in Step step)
+    private ErrorCode DeleteGroup(string groupId, ref long remainingBytes, in Step step)
     {
         if (!groups.TryGet(groupId, out var group))
         {
@@ -74,7 +74,7 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
                 rebalancer.SessionTimerFired(classic, member.Id, step);
             }
 
-            remainingBytes -= ClassicRecords.MaxBytesOf(classic);
+            remainingBytes -= ClassicRecords.GetMaxRecordBytes(classic);
         }
 
         if (group.State != GroupState.Empty)
@@ -120,7 +120,7 @@ internal sealed class GroupAdmin(GroupSettings settings, GroupTable groups)
         }
 
         // Also delete the offsets of open transactions, or they would reappear when those transactions commit.
-        foreach (var (topic, partition) in groups.InTransactions.Of(group.Id))
+        foreach (var (topic, partition) in groups.InTransactions.GetPendingPartitions(group.Id))
         {
             remainingBytes -= OffsetRecords.MaxBytesOfTombstone(group.Id, topic);
             if (remainingBytes < 0)

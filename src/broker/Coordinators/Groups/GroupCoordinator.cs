@@ -22,12 +22,12 @@ public sealed class GroupCoordinator : ICoordinator
     private readonly GroupTable _groups = new();
     private readonly Func<MetadataImage> _cluster;
     private readonly IReadOnlyList<IGroupKind> _kinds;
-    private readonly ShareGroups _shares;
+    private readonly ShareGroups _shareGroups;
     private readonly Dictionary<short, IGroupKind> _kindsByKey;
     private readonly OffsetReplay _offsetReplay;
-    private readonly OffsetCommits _offsets;
-    private readonly OffsetFetcher _fetching;
-    private readonly OffsetCopyHandler _copying;
+    private readonly OffsetCommits _offsetCommits;
+    private readonly OffsetFetcher _offsetFetcher;
+    private readonly OffsetCopyHandler _offsetCopyHandler;
     private readonly OffsetExpiry _expiry;
     private readonly GroupAdmin _admin;
     private DateTimeOffset? _monotonicTime;
@@ -37,20 +37,20 @@ public sealed class GroupCoordinator : ICoordinator
     public GroupCoordinator(GroupSettings settings, Func<Guid> newGuid, Func<MetadataImage>? cluster = null)
     {
         _cluster = cluster ?? (() => MetadataImage.Empty);
-        _shares = new ShareGroups(settings.Share, _groups);
+        _shareGroups = new ShareGroups(settings.Share, _groups);
         // The classic kind comes after those that may first turn an empty group into a classic one.
         _kinds =
         [
             new ConsumerGroups(settings, _groups, newGuid),
             new StreamsGroups(settings, _groups),
             new ClassicGroups(settings, _groups, newGuid),
-            _shares,
+            _shareGroups,
         ];
         _kindsByKey = _kinds.SelectMany(kind => kind.KeyTypes.Select(key => (key, kind))).ToDictionary(pair => pair.key, pair => pair.kind);
         _offsetReplay = new OffsetReplay(_groups);
-        _offsets = new OffsetCommits(settings, _groups);
-        _fetching = new OffsetFetcher(_groups);
-        _copying = new OffsetCopyHandler(settings, _groups);
+        _offsetCommits = new OffsetCommits(settings, _groups);
+        _offsetFetcher = new OffsetFetcher(_groups);
+        _offsetCopyHandler = new OffsetCopyHandler(settings, _groups);
         _expiry = new OffsetExpiry(settings, _groups);
         _admin = new GroupAdmin(settings, _groups);
     }
@@ -86,7 +86,7 @@ public sealed class GroupCoordinator : ICoordinator
         }
         else if (keyType is OffsetRecords.KeyType or OffsetRecords.LegacyKeyType)
         {
-            if (!_offsetReplay.Replay(keyBody, value))
+            if (!_offsetReplay.TryReplay(keyBody, value))
             {
                 MalformedRecords++;
             }
@@ -107,7 +107,7 @@ public sealed class GroupCoordinator : ICoordinator
     public void ReplayInTransaction(TransactionalProducer producer, byte[] key, byte[]? value, DateTimeOffset recordTime)
     {
         var isOffset = RecordPrefix.TrySplit(key, out var keyType, out var keyBody) && keyType == OffsetRecords.KeyType;
-        if (!isOffset || !_offsetReplay.ReplayInTransaction(producer, keyBody, value))
+        if (!isOffset || !_offsetReplay.TryReplayInTransaction(producer, keyBody, value))
         {
             MalformedRecords++;
         }
@@ -124,7 +124,7 @@ public sealed class GroupCoordinator : ICoordinator
 
     public void Loaded(DateTimeOffset now, CoordinatorEffects effects)
     {
-        var step = StepAt(now, effects);
+        var step = CreateStep(now, effects);
         _expiry.Loaded(step);
         foreach (var kind in _kinds)
         {
@@ -139,20 +139,20 @@ public sealed class GroupCoordinator : ICoordinator
 
     public void Handle(in CoordinatorRequest request, DateTimeOffset now, CoordinatorEffects effects)
     {
-        var step = StepAt(now, effects);
+        var step = CreateStep(now, effects);
         switch (request.Request)
         {
             case OffsetCommitRequest commit:
-                _offsets.Handle(request, commit, step);
+                _offsetCommits.Handle(request, commit, step);
                 return;
             case OffsetFetchRequest fetch:
-                _fetching.Handle(request, fetch, step);
+                _offsetFetcher.Handle(request, fetch, step);
                 return;
             case CopyGroupOffsetsRequest copy:
-                _copying.Handle(request, copy, step);
+                _offsetCopyHandler.Handle(request, copy, step);
                 return;
             case OffsetDeleteRequest delete:
-                _offsets.Handle(request, delete, step);
+                _offsetCommits.Handle(request, delete, step);
                 return;
             case WriteTxnMarkersRequest end:
                 EndTransaction(request, end.Markers[0], step);
@@ -169,7 +169,7 @@ public sealed class GroupCoordinator : ICoordinator
         {
             if (kind.TryHandle(request, step))
             {
-                PublishState(GroupOf(request.Request), effects);
+                PublishState(GetAffectedGroupId(request.Request), effects);
                 return;
             }
         }
@@ -179,7 +179,7 @@ public sealed class GroupCoordinator : ICoordinator
 
     public void TimerFired(TimerName timer, DateTimeOffset now, CoordinatorEffects effects)
     {
-        var step = StepAt(now, effects);
+        var step = CreateStep(now, effects);
         if (timer.Kind == TimerKinds.Expiry)
         {
             _expiry.ExpiryTimerFired(step);
@@ -188,7 +188,7 @@ public sealed class GroupCoordinator : ICoordinator
 
         if (timer.Kind == TimerKinds.Purge)
         {
-            _expiry.Purge([], step);
+            _expiry.PurgeDeletedTopics([], step);
             return;
         }
 
@@ -203,12 +203,12 @@ public sealed class GroupCoordinator : ICoordinator
     }
 
     /// <summary>Handles the end of a call that a share group made to the share coordinators.</summary>
-    public void Returned(object call, DateTimeOffset now, CoordinatorEffects effects) => _shares.Returned((ShareStateCall)call, StepAt(now, effects));
+    public void Returned(object call, DateTimeOffset now, CoordinatorEffects effects) => _shareGroups.CompleteStateCall((ShareStateCall)call, CreateStep(now, effects));
 
     /// <summary>Removes the offsets of deleted topics. If there are many, timers continue the work in later steps.</summary>
     /// <returns>How many offsets were removed in this step.</returns>
     public int TopicsDeleted(IReadOnlyCollection<DeletedTopic> topics, DateTimeOffset now, CoordinatorEffects effects) =>
-        _expiry.Purge(topics, StepAt(now, effects));
+        _expiry.PurgeDeletedTopics(topics, CreateStep(now, effects));
 
     /// <inheritdoc cref="TopicsDeleted(IReadOnlyCollection{DeletedTopic}, DateTimeOffset, CoordinatorEffects)"/>
     public int TopicsDeleted(IReadOnlyCollection<string> names, DateTimeOffset now, CoordinatorEffects effects) =>
@@ -221,7 +221,7 @@ public sealed class GroupCoordinator : ICoordinator
     {
         foreach (var kind in _kinds)
         {
-            kind.Unload(StepAt(now, effects));
+            kind.Unload(CreateStep(now, effects));
         }
     }
 
@@ -230,7 +230,7 @@ public sealed class GroupCoordinator : ICoordinator
         [.. _groups.All.OrderBy(group => group.Id, StringComparer.Ordinal).Select(GroupSnapshot.Of)];
 
     /// <summary>Null for a request that changes the state of no group.</summary>
-    private static string? GroupOf(IRequestMessage request) => request switch
+    private static string? GetAffectedGroupId(IRequestMessage request) => request switch
     {
         JoinGroupRequest join => join.GroupId,
         SyncGroupRequest sync => sync.GroupId,
@@ -265,7 +265,7 @@ public sealed class GroupCoordinator : ICoordinator
         }
     }
 
-    private Step StepAt(DateTimeOffset now, CoordinatorEffects effects) => new(_monotonicTime ?? now, now, _cluster(), effects);
+    private Step CreateStep(DateTimeOffset now, CoordinatorEffects effects) => new(_monotonicTime ?? now, now, _cluster(), effects);
 
     /// <summary>
     /// Writes the marker of a transaction that has committed offsets in this partition. The offsets now take effect or are discarded.

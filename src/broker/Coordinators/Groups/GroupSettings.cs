@@ -62,7 +62,7 @@ public sealed record GroupSettings
     };
 
     /// <summary>Whether <c>group.coordinator.rebalance.protocols</c> names a protocol.</summary>
-    internal static bool Serves(StaticSettings settings, string protocol) => settings.GetString("group.coordinator.rebalance.protocols")
+    internal static bool IsProtocolEnabled(StaticSettings settings, string protocol) => settings.GetString("group.coordinator.rebalance.protocols")
         .Split(',', StringSplitOptions.TrimEntries)
         .Contains(protocol, StringComparer.OrdinalIgnoreCase);
 }

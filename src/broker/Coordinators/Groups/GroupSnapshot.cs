@@ -24,10 +24,10 @@ public sealed record GroupSnapshot(
     internal static GroupSnapshot Of(Group group)
     {
         var offsetLines = group.Offsets.Topics.SelectMany(
-            topic => topic.Value.Select(partition => Line(topic.Key, partition.Key, partition.Value)));
+            topic => topic.Value.Select(partition => FormatOffset(topic.Key, partition.Key, partition.Value)));
         return group.Snapshot() with { Offsets = string.Join('\n', offsetLines) };
     }
 
-    private static string Line(string topic, int partition, in CommittedOffset committed) =>
+    private static string FormatOffset(string topic, int partition, in CommittedOffset committed) =>
         string.Create(CultureInfo.InvariantCulture, $"{topic}-{partition} {committed}");
 }

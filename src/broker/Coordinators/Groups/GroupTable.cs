@@ -25,7 +25,7 @@ internal sealed class GroupTable
     }
 
     /// <summary>Says why there is no group of a kind with this id.</summary>
-    public string WhyNotFound(string groupId, string kind) =>
+    public string GetNotFoundMessage(string groupId, string kind) =>
         _groups.ContainsKey(groupId) ? $"Group {groupId} is not a {kind} group." : $"Group {groupId} not found.";
 
     /// <summary>Adds a group. If another group has the same id, the new group replaces it and takes over its offsets.</summary>
@@ -40,7 +40,7 @@ internal sealed class GroupTable
     }
 
     /// <summary>The group that an offset is committed for. One that never had members counts as classic.</summary>
-    public Group ForOffsets(string groupId)
+    public Group GetOrCreateForOffsets(string groupId)
     {
         if (!_groups.TryGetValue(groupId, out var group))
         {
@@ -52,7 +52,7 @@ internal sealed class GroupTable
     }
 
     /// <summary>Removes a group of the given kind. Its remaining offsets are kept for the group of another kind that replaces it.</summary>
-    public void Forget<TGroup>(string groupId)
+    public void RemoveKeepingOffsets<TGroup>(string groupId)
         where TGroup : Group
     {
         if (!TryGet(groupId, out TGroup? former))
@@ -63,7 +63,7 @@ internal sealed class GroupTable
         _groups.Remove(groupId);
         if (!former.Offsets.IsEmpty)
         {
-            ForOffsets(groupId).TakeOffsets(former);
+            GetOrCreateForOffsets(groupId).TakeOffsets(former);
         }
     }
 

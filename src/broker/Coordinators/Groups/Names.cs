@@ -11,8 +11,8 @@ internal static class Names
     /// </summary>
     public const int MaxBytes = 32_000;
 
-    private const int MaxBytesOfChar = 3;
+    private const int MaxBytesPerChar = 3;
 
     public static bool IsTooLong(string? name) =>
-        name is not null && name.Length > MaxBytes / MaxBytesOfChar && Encoding.UTF8.GetByteCount(name) > MaxBytes;
+        name is not null && name.Length > MaxBytes / MaxBytesPerChar && Encoding.UTF8.GetByteCount(name) > MaxBytes;
 }

@@ -43,7 +43,7 @@ public sealed class BrokerRequests(ReplicaHost replicas, ILeaderConnector connec
             var registration = replicas.BrokerOf(broker);
             var endPoint = registration?.EndPoint(replicas.Settings.ListenerName)
                 ?? throw new IOException($"Broker {broker} is not registered with a listener {replicas.Settings.ListenerName}.");
-            var connection = await TakeIdleAsync(peer, registration.Epoch).ConfigureAwait(false)
+            var connection = await TakeIdleConnectionAsync(peer, registration.Epoch).ConfigureAwait(false)
                 ?? await connector.ConnectAsync(broker, endPoint, timeout, cancellation).ConfigureAwait(false);
             var isReusable = false;
             try
@@ -86,7 +86,7 @@ public sealed class BrokerRequests(ReplicaHost replicas, ILeaderConnector connec
     /// Takes an idle connection of the broker's current registration. A restarted broker has closed the older connections, and may have a new
     /// address.
     /// </summary>
-    private static async Task<ILeaderConnection?> TakeIdleAsync(Peer peer, long brokerEpoch)
+    private static async Task<ILeaderConnection?> TakeIdleConnectionAsync(Peer peer, long brokerEpoch)
     {
         while (peer.Idle.TryPop(out var idle))
         {

@@ -91,12 +91,12 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     private readonly CoordinatorEffects _effects = new();
     private readonly PendingSteps _pending;
     private readonly CoordinatorTimers _timers;
-    private readonly Queue<Apply> _deferred = new();
+    private readonly Queue<Apply> _deferredChanges = new();
     private readonly ILoggingAdapter _logger = Context.GetLogger();
     private State _state;
     private ICoordinator? _coordinator;
-    private GatheredSteps? _gathered;
-    private CancellationTokenSource _calls = new();
+    private GatheredSteps? _openBatch;
+    private CancellationTokenSource _callCancellation = new();
 
     /// <summary>
     /// Numbers the state machines, so that an append or a call of an earlier one is not mistaken for a step of this one. The counter is static
@@ -118,9 +118,9 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         _leaderEpoch = leaderEpoch;
         _directory = directory;
         _timers = new CoordinatorTimers(kind.Time, Self);
-        _pending = new PendingSteps(StartCall, Publish);
+        _pending = new PendingSteps(StartCall, PublishEvent);
         Receive<Serve>(serve => OnServe(serve.Request));
-        Receive<GatheringEnded>(_ => AppendGathered());
+        Receive<GatheringEnded>(_ => AppendOpenBatch());
         Receive<Appended>(OnAppended);
         Receive<CoordinatorTimers.Due>(OnTimerDue);
         Receive<Apply>(OnApply);
@@ -147,7 +147,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     protected override void PostStop()
     {
         _directory.Remove(_replica.TopicPartition, Self);
-        Unload(State.Closed, ErrorCode.NotCoordinator);
+        UnloadStateMachine(State.Closed, ErrorCode.NotCoordinator);
     }
 
     /// <remarks>
@@ -188,7 +188,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
     {
         var isActive = _state == State.Active;
         Invariant.Check(isActive == (_coordinator is not null));
-        Invariant.Check(!isActive || _deferred.Count == 0);
+        Invariant.Check(!isActive || _deferredChanges.Count == 0);
         Invariant.Check(isActive || (_pending.IsEmpty && !_pending.HasPendingReplies && _timers.IsEmpty));
         Invariant.Check(_pending.IsEmpty || _pending.WaitsForCommit);
     }
@@ -233,7 +233,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         }
 
         RunStep(_clock.Now, (coordinator, now, effects) => coordinator.Loaded(now, effects));
-        while (_deferred.TryDequeue(out var apply))
+        while (_deferredChanges.TryDequeue(out var apply))
         {
             RunStep(_clock.Now, apply.Change);
         }
@@ -248,11 +248,11 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         if (_state == State.Loading)
         {
             TransitionTo(State.Failed);
-            LoadAfter(LoadBackoff);
+            ScheduleLoad(LoadBackoff);
         }
     }
 
-    private void LoadAfter(TimeSpan delay) => Timers.StartSingleTimer(nameof(Load), new Load(), delay);
+    private void ScheduleLoad(TimeSpan delay) => Timers.StartSingleTimer(nameof(Load), new Load(), delay);
 
     private void OnServe(CoordinatorRequest request)
     {
@@ -272,7 +272,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
             return;
         }
 
-        _pending.Expect(reply);
+        _pending.RegisterReply(reply);
         var mayShareBatch = request.Request is OffsetCommitRequest;
         RunStep(_clock.Now, (coordinator, now, effects) => coordinator.Handle(request, now, effects), mayShareBatch);
     }
@@ -286,7 +286,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
 
     private void OnTimerDue(CoordinatorTimers.Due due)
     {
-        if (_timers.Take(due))
+        if (_timers.TryComplete(due))
         {
             // System timers may fire a little early. Without this correction, the timer of a group or member would be
             // set again for the remaining time.
@@ -308,7 +308,7 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         }
         else
         {
-            _deferred.Enqueue(apply);
+            _deferredChanges.Enqueue(apply);
         }
     }
 
@@ -323,11 +323,11 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         _timers.Apply(_effects.Timers, monotonicTime);
         if (mayShareBatch && _effects is { Appends: true, Producer: null })
         {
-            Gather(now);
+            AddStepToOpenBatch(now);
         }
         else if (_effects.Appends)
         {
-            Append();
+            AppendStepAsOwnBatch();
         }
         else if (_pending.IsEmpty)
         {
@@ -339,45 +339,45 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         }
     }
 
-    private void Append()
+    private void AppendStepAsOwnBatch()
     {
         // A marker is a batch of its own, so records beside it would be lost.
         if (Invariant.Enabled) Invariant.Check(_effects is { Marker: null } or { Producer: not null, Records.Count: 0 });
         // The log must have the steps in the order in which they changed the state.
-        AppendGathered();
+        AppendOpenBatch();
         var step = _pending.Add(_effects);
-        Send(CoordinatorRecords.ToBatch(_effects, WallTime.ToUnixTimeMilliseconds(), _kind.Codec), step, step);
+        SendBatchToReplica(CoordinatorRecords.ToBatch(_effects, WallTime.ToUnixTimeMilliseconds(), _kind.Codec), step, step);
     }
 
-    private void Gather(DateTimeOffset now)
+    private void AddStepToOpenBatch(DateTimeOffset now)
     {
         var records = _effects.Records.ConvertAll(CoordinatorRecords.Encode);
-        if (_gathered is not null && !_gathered.HasSpaceFor(records))
+        if (_openBatch is not null && !_openBatch.HasSpaceFor(records))
         {
-            AppendGathered();
+            AppendOpenBatch();
         }
 
         var step = _pending.Add(_effects);
-        if (_gathered is null)
+        if (_openBatch is null)
         {
-            _gathered = new GatheredSteps(step, _kind.Codec, _replica.Log.Settings);
+            _openBatch = new GatheredSteps(step, _kind.Codec, _replica.Log.Settings);
             Self.Tell(new GatheringEnded(), ActorRefs.NoSender);
         }
 
-        _gathered.Add(step, records, now.ToUnixTimeMilliseconds());
+        _openBatch.Add(step, records, now.ToUnixTimeMilliseconds());
     }
 
-    private void AppendGathered()
+    private void AppendOpenBatch()
     {
-        using var gathered = _gathered;
-        _gathered = null;
+        using var gathered = _openBatch;
+        _openBatch = null;
         if (gathered is not null)
         {
-            Send(gathered.ToBatch(), gathered.FirstStep, gathered.LastStep);
+            SendBatchToReplica(gathered.ToBatch(), gathered.FirstStep, gathered.LastStep);
         }
     }
 
-    private void Send(byte[] batch, long firstStep, long lastStep)
+    private void SendBatchToReplica(byte[] batch, long firstStep, long lastStep)
     {
         var completion = new AppendCompletion(continuesInline: true);
         var outcome = completion.Task;
@@ -403,26 +403,26 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         var error = appended.Outcome.Error;
         if (error == ErrorCode.None)
         {
-            _pending.Committed(appended.FirstStep, appended.LastStep);
+            _pending.MarkCommitted(appended.FirstStep, appended.LastStep);
             _directory.Changed.Notify();
             return;
         }
 
         _logger.Warning("{0}: records could not be appended ({1}); the coordinator reads its log again", _replica.TopicPartition, error);
         var hasLostPartition = error is ErrorCode.NotLeaderOrFollower or ErrorCode.KafkaStorageError;
-        Unload(State.Failed, hasLostPartition ? ErrorCode.NotCoordinator : ErrorCode.CoordinatorNotAvailable);
+        UnloadStateMachine(State.Failed, hasLostPartition ? ErrorCode.NotCoordinator : ErrorCode.CoordinatorNotAvailable);
         StartLoading();
     }
 
-    private void Publish(object @event)
+    private void PublishEvent(object @event)
     {
         Context.System.EventStream.Publish(@event);
         _directory.Changed.Notify();
     }
 
-    private void StartCall(object call) => CallAsync(call, _generation, _calls.Token).PipeTo(Self);
+    private void StartCall(object call) => RunCallAsync(call, _generation, _callCancellation.Token).PipeTo(Self);
 
-    private async Task<CallEnded> CallAsync(object call, int generation, CancellationToken cancellationToken)
+    private async Task<CallEnded> RunCallAsync(object call, int generation, CancellationToken cancellationToken)
     {
         try
         {
@@ -450,8 +450,8 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         }
 
         _logger.Error(ended.Failure, "{0}: what the coordinator asked for has failed; it reads its log again", _replica.TopicPartition);
-        Unload(State.Failed, ErrorCode.CoordinatorNotAvailable);
-        LoadAfter(LoadBackoff);
+        UnloadStateMachine(State.Failed, ErrorCode.CoordinatorNotAvailable);
+        ScheduleLoad(LoadBackoff);
     }
 
     private void OnException(Exception exception, object message)
@@ -463,21 +463,21 @@ public sealed class CoordinatorActor : ReceiveActor, IWithTimers
         (request?.ReplyTo as CoordinatorReply)?.Fail(ErrorCode.UnknownServerError);
         // Do not let the state machine respond to its parked requests: its state may be broken.
         _coordinator = null;
-        Unload(State.Failed, ErrorCode.CoordinatorNotAvailable);
-        LoadAfter(request is null ? LoadBackoff : TimeSpan.Zero);
+        UnloadStateMachine(State.Failed, ErrorCode.CoordinatorNotAvailable);
+        ScheduleLoad(request is null ? LoadBackoff : TimeSpan.Zero);
     }
 
     /// <summary>Drops the state machine. It serves the requests that it has parked; those that wait for a commit get the error.</summary>
-    private void Unload(State next, ErrorCode error)
+    private void UnloadStateMachine(State next, ErrorCode error)
     {
         TransitionTo(next);
         _timers.CancelAll();
-        _gathered?.Dispose();
-        _gathered = null;
+        _openBatch?.Dispose();
+        _openBatch = null;
         _generation = Interlocked.Increment(ref _lastGeneration);
-        _calls.Cancel();
-        _calls.Dispose();
-        _calls = new CancellationTokenSource();
+        _callCancellation.Cancel();
+        _callCancellation.Dispose();
+        _callCancellation = new CancellationTokenSource();
         try
         {
             if (_coordinator is { } coordinator)

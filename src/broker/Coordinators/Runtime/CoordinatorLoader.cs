@@ -22,11 +22,11 @@ internal static class CoordinatorLoader
         }
 
         Result? result = null;
-        await kind.Readers.RunAsync(() => result = Replay(kind, replica, logEndOffset)).ConfigureAwait(false);
+        await kind.Readers.RunAsync(() => result = ReplayLog(kind, replica, logEndOffset)).ConfigureAwait(false);
         return result;
     }
 
-    private static Result Replay(CoordinatorActor.Kind kind, Replica replica, long logEndOffset)
+    private static Result ReplayLog(CoordinatorActor.Kind kind, Replica replica, long logEndOffset)
     {
         while (true)
         {

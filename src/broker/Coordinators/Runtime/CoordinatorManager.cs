@@ -35,7 +35,7 @@ public sealed class CoordinatorManager : ReceiveActor
                 self.Tell(new LeadershipMoved(replica), ActorRefs.NoSender);
             }
         };
-        Receive<LeadershipMoved>(moved => OnMoved(moved.Replica));
+        Receive<LeadershipMoved>(moved => OnLeadershipMoved(moved.Replica));
         Receive<Terminated>(OnTerminated);
         Receive<TopicsDeleted>(OnTopicsDeleted);
     }
@@ -54,7 +54,7 @@ public sealed class CoordinatorManager : ReceiveActor
 
     protected override void PostStop() => _replicas.LeadershipChanged -= _onLeadershipChanged;
 
-    private void OnMoved(Replica replica)
+    private void OnLeadershipMoved(Replica replica)
     {
         var partition = replica.TopicPartition;
         var leadership = replica.Leadership;
@@ -81,11 +81,11 @@ public sealed class CoordinatorManager : ReceiveActor
         }
         else if (leadership.IsLeader)
         {
-            Start(replica, leadership.Epoch);
+            StartCoordinator(replica, leadership.Epoch);
         }
     }
 
-    private void Start(Replica replica, int epoch)
+    private void StartCoordinator(Replica replica, int epoch)
     {
         var props = CoordinatorActor.Props(_kind, replica, epoch, _directory);
         if (Context.System.Dispatchers.HasDispatcher(ReplicaActor.Dispatcher))
@@ -109,7 +109,7 @@ public sealed class CoordinatorManager : ReceiveActor
         _running.Remove(partition);
         if (_successors.Remove(partition, out var successor) && successor.Leadership is { IsLeader: true } leadership)
         {
-            Start(successor, leadership.Epoch);
+            StartCoordinator(successor, leadership.Epoch);
         }
     }
 

@@ -73,7 +73,7 @@ public static class CoordinatorRecords
                 recordCount++;
                 var key = record.Key.ToArray();
                 var value = record.HasValue ? record.Value.ToArray() : null;
-                var time = TimeOf(header.BaseTimestamp + record.TimestampDelta);
+                var time = ToDateTimeOffset(header.BaseTimestamp + record.TimestampDelta);
                 if (header.IsTransactional)
                 {
                     coordinator.ReplayInTransaction(new(header.ProducerId, header.ProducerEpoch), key, value, time);
@@ -86,10 +86,10 @@ public static class CoordinatorRecords
             (in RecordBatchHeader header, in EndTransactionMarker marker) =>
             {
                 recordCount++;
-                coordinator.ReplayMarker(new(header.ProducerId, header.ProducerEpoch), marker, TimeOf(header.BaseTimestamp));
+                coordinator.ReplayMarker(new(header.ProducerId, header.ProducerEpoch), marker, ToDateTimeOffset(header.BaseTimestamp));
             });
         return recordCount;
     }
 
-    private static DateTimeOffset TimeOf(long timestampMs) => DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, timestampMs));
+    private static DateTimeOffset ToDateTimeOffset(long timestampMs) => DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, timestampMs));
 }

@@ -10,7 +10,7 @@ namespace Milena.Coordinators.Runtime;
 /// </remarks>
 internal sealed class CoordinatorTimers(TimeProvider time, IActorRef coordinator)
 {
-    /// <summary>A timer has fired. <see cref="Take"/> decides whether it is still valid.</summary>
+    /// <summary>A timer has fired. <see cref="TryComplete"/> decides whether it is still valid.</summary>
     /// <param name="At">The monotonic time at which it is due.</param>
     /// <param name="Left">What is left of a time that was too long for one timer.</param>
     public sealed record Due(TimerName Name, DateTimeOffset At, TimeSpan Left) : INoSerializationVerificationNeeded;
@@ -29,18 +29,18 @@ internal sealed class CoordinatorTimers(TimeProvider time, IActorRef coordinator
         {
             if (due is { } delay)
             {
-                Start(name, delay, now);
+                StartTimer(name, delay, now);
             }
             else
             {
-                Cancel(name);
+                CancelTimer(name);
             }
         }
     }
 
-    private void Start(TimerName name, TimeSpan delay, DateTimeOffset now)
+    private void StartTimer(TimerName name, TimeSpan delay, DateTimeOffset now)
     {
-        Cancel(name);
+        CancelTimer(name);
         var firstDelay = TimeSpan.FromTicks(Math.Clamp(delay.Ticks, 0, MaxDelay.Ticks));
         var due = new Due(name, now + firstDelay, delay - firstDelay);
         var timer = time.CreateTimer(
@@ -48,7 +48,7 @@ internal sealed class CoordinatorTimers(TimeProvider time, IActorRef coordinator
         _timers[name] = (due, timer);
     }
 
-    private void Cancel(TimerName name)
+    private void CancelTimer(TimerName name)
     {
         if (_timers.Remove(name, out var old))
         {
@@ -60,25 +60,25 @@ internal sealed class CoordinatorTimers(TimeProvider time, IActorRef coordinator
     {
         foreach (var name in _timers.Keys.ToList())
         {
-            Cancel(name);
+            CancelTimer(name);
         }
     }
 
     /// <returns>Whether the coordinator is to act on it.</returns>
-    public bool Take(Due due)
+    public bool TryComplete(Due due)
     {
         if (!_timers.TryGetValue(due.Name, out var current) || !ReferenceEquals(current.Due, due))
         {
             return false;
         }
 
-        Cancel(due.Name);
+        CancelTimer(due.Name);
         if (due.Left <= TimeSpan.Zero)
         {
             return true;
         }
 
-        Start(due.Name, due.Left, due.At);
+        StartTimer(due.Name, due.Left, due.At);
         return false;
     }
 }

@@ -18,12 +18,12 @@ internal sealed class GatheredSteps(long firstStep, CompressionCodec codec, LogS
 
     public long LastStep { get; private set; }
 
-    public bool HasSpaceFor(List<(byte[] Key, byte[]? Value)> records) => SizeOf(records) <= _freeBytes;
+    public bool HasSpaceFor(List<(byte[] Key, byte[]? Value)> records) => EstimateBytes(records) <= _freeBytes;
 
     public void Add(long step, List<(byte[] Key, byte[]? Value)> records, long nowMs)
     {
         foreach (var (key, value) in records) _builder.Add(nowMs, key, value);
-        _freeBytes -= SizeOf(records);
+        _freeBytes -= EstimateBytes(records);
         LastStep = step;
     }
 
@@ -31,6 +31,6 @@ internal sealed class GatheredSteps(long firstStep, CompressionCodec codec, LogS
 
     public void Dispose() => _builder.Dispose();
 
-    private static int SizeOf(List<(byte[] Key, byte[]? Value)> records) =>
+    private static int EstimateBytes(List<(byte[] Key, byte[]? Value)> records) =>
         records.Sum(record => RecordOverheadBytes + record.Key.Length + (record.Value?.Length ?? 0));
 }

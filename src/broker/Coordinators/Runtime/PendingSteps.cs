@@ -8,10 +8,10 @@ namespace Milena.Coordinators.Runtime;
 /// <param name="publish">Publishes an event.</param>
 internal sealed class PendingSteps(Action<object> start, Action<object> publish)
 {
-    private readonly Queue<Step> _waiting = new();
+    private readonly Queue<Step> _steps = new();
 
     /// <summary>All requests without a response, wherever they are: in a step, parked in the state machine, or lost there by an exception.</summary>
-    private readonly HashSet<CoordinatorReply> _pending = [];
+    private readonly HashSet<CoordinatorReply> _pendingReplies = [];
     private long _lastNumber;
 
     /// <param name="MarkerProducerId">The producer whose transaction the step ends.</param>
@@ -21,34 +21,34 @@ internal sealed class PendingSteps(Action<object> start, Action<object> publish)
         public bool IsCommitted { get; set; }
     }
 
-    public bool IsEmpty => _waiting.Count == 0;
+    public bool IsEmpty => _steps.Count == 0;
 
-    public bool HasPendingReplies => _pending.Count > 0;
+    public bool HasPendingReplies => _pendingReplies.Count > 0;
 
     /// <summary>Whether the oldest step waits for its own records. Otherwise nothing would ever release the steps.</summary>
-    public bool WaitsForCommit => _waiting.TryPeek(out var oldest) && !oldest.IsCommitted;
+    public bool WaitsForCommit => _steps.TryPeek(out var oldest) && !oldest.IsCommitted;
 
     /// <summary>Registers a request before it is passed to the state machine.</summary>
-    public void Expect(CoordinatorReply reply) => _pending.Add(reply);
+    public void RegisterReply(CoordinatorReply reply) => _pendingReplies.Add(reply);
 
     /// <summary>Whether a producer's transaction has ended with a marker that may not be in the log yet.</summary>
-    public bool HasMarkerOf(long producerId) => _waiting.Any(step => step.MarkerProducerId == producerId);
+    public bool HasMarkerOf(long producerId) => _steps.Any(step => step.MarkerProducerId == producerId);
 
     /// <summary>Adds a step. A step that appends nothing waits only for the earlier steps.</summary>
-    /// <returns>The step's number, for <see cref="Committed"/>.</returns>
+    /// <returns>The step's number, for <see cref="MarkCommitted"/>.</returns>
     public long Add(CoordinatorEffects effects)
     {
         _lastNumber++;
         var markerProducerId = effects.Marker is null ? null : effects.Producer?.Id;
         var step = new Step(_lastNumber, markerProducerId, [.. effects.Replies], [.. effects.Calls], [.. effects.Events]);
         step.IsCommitted = !effects.Appends;
-        _waiting.Enqueue(step);
+        _steps.Enqueue(step);
         return _lastNumber;
     }
 
-    public void Committed(long firstNumber, long lastNumber)
+    public void MarkCommitted(long firstNumber, long lastNumber)
     {
-        foreach (var step in _waiting)
+        foreach (var step in _steps)
         {
             if (step.Number > lastNumber)
             {
@@ -61,9 +61,9 @@ internal sealed class PendingSteps(Action<object> start, Action<object> publish)
             }
         }
 
-        while (_waiting.TryPeek(out var next) && next.IsCommitted)
+        while (_steps.TryPeek(out var next) && next.IsCommitted)
         {
-            _waiting.Dequeue();
+            _steps.Dequeue();
             Finish(next.Replies, next.Calls, next.Events);
         }
     }
@@ -85,13 +85,13 @@ internal sealed class PendingSteps(Action<object> start, Action<object> publish)
 
     public void FailAll(ErrorCode error)
     {
-        _waiting.Clear();
-        foreach (var reply in _pending)
+        _steps.Clear();
+        foreach (var reply in _pendingReplies)
         {
             reply.Fail(error);
         }
 
-        _pending.Clear();
+        _pendingReplies.Clear();
     }
 
     public void Respond(IReadOnlyList<(object ReplyTo, IResponseMessage Response)> replies)
@@ -100,7 +100,7 @@ internal sealed class PendingSteps(Action<object> start, Action<object> publish)
         {
             var reply = (CoordinatorReply)replyTo;
             reply.Complete(response);
-            _pending.Remove(reply);
+            _pendingReplies.Remove(reply);
         }
     }
 }

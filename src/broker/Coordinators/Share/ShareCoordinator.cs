@@ -12,19 +12,19 @@ namespace Milena.Coordinators.Share;
 public sealed class ShareCoordinator : ICoordinator
 {
     /// <summary>The timer that continues removing the states of deleted topics.</summary>
-    private static readonly TimerName Deletion = new("share-deleted-topics", "");
+    private static readonly TimerName DeletionTimer = new("share-deleted-topics", "");
 
     private readonly Dictionary<SharePartitionId, ShareState> _states = [];
     private readonly HashSet<Guid> _deletedTopics = [];
     private readonly ShareSettings _settings;
     private readonly ShareResponses _responses;
-    private readonly SharePruneScheduler _pruning;
+    private readonly SharePruneScheduler _pruneScheduler;
 
     public ShareCoordinator(ShareSettings settings)
     {
         _settings = settings;
         _responses = new ShareResponses(_states);
-        _pruning = new SharePruneScheduler(settings, _states);
+        _pruneScheduler = new SharePruneScheduler(settings, _states);
     }
 
     /// <summary>The number of unreadable records that the replay skipped.</summary>
@@ -34,14 +34,14 @@ public sealed class ShareCoordinator : ICoordinator
 
     public void Replay(byte[] key, byte[]? value, DateTimeOffset recordTime)
     {
-        _pruning.Written();
+        _pruneScheduler.CountRecord();
         if (!ShareRecords.TryReplay(key, value, _states))
         {
             MalformedRecords++;
         }
     }
 
-    public void Loaded(DateTimeOffset now, CoordinatorEffects effects) => _pruning.Loaded(effects);
+    public void Loaded(DateTimeOffset now, CoordinatorEffects effects) => _pruneScheduler.Loaded(effects);
 
     public void Handle(in CoordinatorRequest request, DateTimeOffset now, CoordinatorEffects effects)
     {
@@ -64,22 +64,22 @@ public sealed class ShareCoordinator : ICoordinator
     public void TopicsDeleted(IEnumerable<Guid> topicIds, CoordinatorEffects effects)
     {
         _deletedTopics.UnionWith(topicIds);
-        RemoveDeleted(effects);
+        RemoveStatesOfDeletedTopics(effects);
     }
 
     public void TimerFired(TimerName timer, DateTimeOffset now, CoordinatorEffects effects)
     {
-        if (timer == Deletion)
+        if (timer == DeletionTimer)
         {
-            RemoveDeleted(effects);
+            RemoveStatesOfDeletedTopics(effects);
         }
         else
         {
-            _pruning.TimerFired(timer, now, effects);
+            _pruneScheduler.TimerFired(timer, now, effects);
         }
     }
 
-    public void Returned(object call, DateTimeOffset now, CoordinatorEffects effects) => _pruning.Returned((PruneShareLog)call, now, effects);
+    public void Returned(object call, DateTimeOffset now, CoordinatorEffects effects) => _pruneScheduler.CompleteCall((PruneShareLog)call, now, effects);
 
     public void Unload(DateTimeOffset now, CoordinatorEffects effects)
     {
@@ -99,7 +99,7 @@ public sealed class ShareCoordinator : ICoordinator
             foreach (var partition in topic.Partitions)
             {
                 var id = new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition);
-                result.Partitions.Add(Initialize(id, partition, nowMs, effects, budget));
+                result.Partitions.Add(InitializeState(id, partition, nowMs, effects, budget));
             }
 
             response.Results.Add(result);
@@ -118,7 +118,7 @@ public sealed class ShareCoordinator : ICoordinator
             foreach (var partition in topic.Partitions)
             {
                 var id = new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition);
-                result.Partitions.Add(Write(id, partition, nowMs, effects, budget));
+                result.Partitions.Add(WriteState(id, partition, nowMs, effects, budget));
             }
 
             response.Results.Add(result);
@@ -137,7 +137,7 @@ public sealed class ShareCoordinator : ICoordinator
             foreach (var partition in topic.Partitions)
             {
                 var id = new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition);
-                result.Partitions.Add(Delete(id, effects, budget));
+                result.Partitions.Add(DeleteState(id, effects, budget));
             }
 
             response.Results.Add(result);
@@ -156,7 +156,7 @@ public sealed class ShareCoordinator : ICoordinator
             foreach (var partition in topic.Partitions)
             {
                 var id = new SharePartitionId(request.GroupId, topic.TopicId, partition.Partition);
-                result.Partitions.Add(Read(id, partition.LeaderEpoch, effects, budget));
+                result.Partitions.Add(ReadState(id, partition.LeaderEpoch, effects, budget));
             }
 
             response.Results.Add(result);
@@ -165,7 +165,7 @@ public sealed class ShareCoordinator : ICoordinator
         return response;
     }
 
-    private InitializeShareGroupStateResponse.PartitionResult Initialize(
+    private InitializeShareGroupStateResponse.PartitionResult InitializeState(
         in SharePartitionId id, InitializeShareGroupStateRequest.PartitionData request, long nowMs, CoordinatorEffects effects, BatchBudget budget)
     {
         var current = _states.GetValueOrDefault(id);
@@ -185,7 +185,7 @@ public sealed class ShareCoordinator : ICoordinator
             // Ignore a late request: the group has made progress since. A reset would have a later epoch.
             return new() { Partition = id.Partition };
         }
-        else if (!budget.Takes(id, 0))
+        else if (!budget.TryReserve(id, 0))
         {
             (error, message) = ShareResponses.TooMuch;
         }
@@ -202,27 +202,27 @@ public sealed class ShareCoordinator : ICoordinator
                 WrittenMs: nowMs,
                 Batches: []);
             _states[id] = state;
-            Append(ShareRecords.Snapshot(id, state), effects);
+            AppendRecord(ShareRecords.Snapshot(id, state), effects);
         }
 
         return new() { Partition = id.Partition, ErrorCode = error, ErrorMessage = message };
     }
 
-    private WriteShareGroupStateResponse.PartitionResult Write(
+    private WriteShareGroupStateResponse.PartitionResult WriteState(
         in SharePartitionId id, WriteShareGroupStateRequest.PartitionData request, long nowMs, CoordinatorEffects effects, BatchBudget budget)
     {
         var batches = request.StateBatches.ConvertAll(
             batch => new StateBatch(batch.FirstOffset, batch.LastOffset, batch.DeliveryState, batch.DeliveryCount));
         var state = _states.GetValueOrDefault(id);
-        var (error, message) = ShareResponses.Check(id, state, request, batches);
-        if (error == ErrorCode.None && !budget.Takes(id, state!.Batches.Count + batches.Count))
+        var (error, message) = ShareResponses.CheckWrite(id, state, request, batches);
+        if (error == ErrorCode.None && !budget.TryReserve(id, state!.Batches.Count + batches.Count))
         {
             (error, message) = ShareResponses.TooMuch;
         }
 
         if (error == ErrorCode.None)
         {
-            var next = state!.With(request.LeaderEpoch, request.StartOffset, request.DeliveryCompleteCount, batches) with
+            var next = state!.WithUpdate(request.LeaderEpoch, request.StartOffset, request.DeliveryCompleteCount, batches) with
             {
                 StateEpoch = Math.Max(state.StateEpoch, request.StateEpoch)
             };
@@ -232,30 +232,30 @@ public sealed class ShareCoordinator : ICoordinator
             {
                 var snapshot = next with { SnapshotEpoch = state.SnapshotEpoch + 1, WrittenMs = nowMs, Updates = 0 };
                 _states[id] = snapshot;
-                Append(ShareRecords.Snapshot(id, snapshot), effects);
+                AppendRecord(ShareRecords.Snapshot(id, snapshot), effects);
             }
             else
             {
                 _states[id] = next;
-                Append(ShareRecords.Update(id, next, batches), effects);
+                AppendRecord(ShareRecords.Update(id, next, batches), effects);
             }
         }
 
         return new() { Partition = id.Partition, ErrorCode = error, ErrorMessage = message };
     }
 
-    private ReadShareGroupStateResponse.PartitionResult Read(in SharePartitionId id, int leaderEpoch, CoordinatorEffects effects, BatchBudget budget)
+    private ReadShareGroupStateResponse.PartitionResult ReadState(in SharePartitionId id, int leaderEpoch, CoordinatorEffects effects, BatchBudget budget)
     {
         var state = _states.GetValueOrDefault(id);
         var (error, message) = ShareResponses.CheckReader(id, state, leaderEpoch);
         if (error == ErrorCode.None && leaderEpoch > state!.LeaderEpoch)
         {
             // Record the new leader epoch: the former leader must not write after the new leader has read.
-            if (budget.Takes(id, 0))
+            if (budget.TryReserve(id, 0))
             {
-                state = state.With(leaderEpoch, state.StartOffset, state.CompleteCount, []);
+                state = state.WithUpdate(leaderEpoch, state.StartOffset, state.CompleteCount, []);
                 _states[id] = state;
-                Append(ShareRecords.Update(id, state, []), effects);
+                AppendRecord(ShareRecords.Update(id, state, []), effects);
             }
             else
             {
@@ -284,15 +284,15 @@ public sealed class ShareCoordinator : ICoordinator
         };
     }
 
-    private DeleteShareGroupStateResponse.PartitionResult Delete(in SharePartitionId id, CoordinatorEffects effects, BatchBudget budget)
+    private DeleteShareGroupStateResponse.PartitionResult DeleteState(in SharePartitionId id, CoordinatorEffects effects, BatchBudget budget)
     {
         var (error, message) = ShareResponses.CheckPartition(id);
         if (error == ErrorCode.None && _states.ContainsKey(id))
         {
-            if (budget.Takes(id, 0))
+            if (budget.TryReserve(id, 0))
             {
                 _states.Remove(id);
-                Append(ShareRecords.Tombstone(id), effects);
+                AppendRecord(ShareRecords.Tombstone(id), effects);
             }
             else
             {
@@ -303,34 +303,34 @@ public sealed class ShareCoordinator : ICoordinator
         return new() { Partition = id.Partition, ErrorCode = error, ErrorMessage = message };
     }
 
-    private void RemoveDeleted(CoordinatorEffects effects)
+    private void RemoveStatesOfDeletedTopics(CoordinatorEffects effects)
     {
         var budget = new BatchBudget(_settings.MaxBatchBytes);
         foreach (var id in _states.Keys.Where(id => _deletedTopics.Contains(id.TopicId)).ToList())
         {
-            if (!budget.Takes(id, 0))
+            if (!budget.TryReserve(id, 0))
             {
-                effects.SetTimer(Deletion, TimeSpan.Zero);
+                effects.SetTimer(DeletionTimer, TimeSpan.Zero);
                 return;
             }
 
             _states.Remove(id);
-            Append(ShareRecords.Tombstone(id), effects);
+            AppendRecord(ShareRecords.Tombstone(id), effects);
         }
 
         _deletedTopics.Clear();
     }
 
-    private void Append(in CoordinatorRecord record, CoordinatorEffects effects)
+    private void AppendRecord(in CoordinatorRecord record, CoordinatorEffects effects)
     {
-        _pruning.Written();
+        _pruneScheduler.CountRecord();
         effects.Append(record);
     }
 
     /// <summary>What the batch of one step has space for, in bytes.</summary>
     private sealed class BatchBudget(long remainingBytes)
     {
-        public bool Takes(in SharePartitionId id, int batches)
+        public bool TryReserve(in SharePartitionId id, int batches)
         {
             var bytes = ShareRecords.MaxBytesOf(id, batches);
             if (bytes > remainingBytes)

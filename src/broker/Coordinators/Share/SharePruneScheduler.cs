@@ -25,12 +25,12 @@ internal sealed class SharePruneScheduler(ShareSettings settings, Dictionary<Sha
     private static readonly TimerName PruneTimer = new("share-prune", "");
     private static readonly TimerName RewriteTimer = new("share-snapshots", "");
 
-    private readonly Queue<SharePartitionId> _rewrites = new();
-    private long _records;
-    private PruneShareLog? _noted;
+    private readonly Queue<SharePartitionId> _pendingSnapshots = new();
+    private long _recordCount;
+    private PruneShareLog? _runningPrune;
 
     /// <summary>A record was added to the log, or read from it.</summary>
-    public void Written() => _records++;
+    public void CountRecord() => _recordCount++;
 
     public void Loaded(CoordinatorEffects effects) => effects.SetTimer(PruneTimer, settings.PruneInterval);
 
@@ -38,12 +38,12 @@ internal sealed class SharePruneScheduler(ShareSettings settings, Dictionary<Sha
     {
         if (timer == RewriteTimer)
         {
-            Rewrite(now, effects);
+            WritePendingSnapshots(now, effects);
             return;
         }
 
         // Prune only if each rewritten snapshot replaces at least one more record. Otherwise an idle cluster would write forever.
-        if (_noted is null && states.Count > 0 && _records > MinRecords + (2L * states.Count))
+        if (_runningPrune is null && states.Count > 0 && _recordCount > MinRecords + (2L * states.Count))
         {
             effects.Calls.Add(new PruneShareLog(states.Keys.First()));
         }
@@ -51,28 +51,28 @@ internal sealed class SharePruneScheduler(ShareSettings settings, Dictionary<Sha
         effects.SetTimer(PruneTimer, settings.PruneInterval);
     }
 
-    public void Returned(PruneShareLog call, DateTimeOffset now, CoordinatorEffects effects)
+    public void CompleteCall(PruneShareLog call, DateTimeOffset now, CoordinatorEffects effects)
     {
         if (call.Before is not null)
         {
-            _noted = null;
+            _runningPrune = null;
             return;
         }
 
-        _noted = call;
-        _records = 0;
+        _runningPrune = call;
+        _recordCount = 0;
         foreach (var id in states.Keys)
         {
-            _rewrites.Enqueue(id);
+            _pendingSnapshots.Enqueue(id);
         }
 
-        Rewrite(now, effects);
+        WritePendingSnapshots(now, effects);
     }
 
-    private void Rewrite(DateTimeOffset now, CoordinatorEffects effects)
+    private void WritePendingSnapshots(DateTimeOffset now, CoordinatorEffects effects)
     {
         var bytes = 0L;
-        while (_rewrites.TryPeek(out var id))
+        while (_pendingSnapshots.TryPeek(out var id))
         {
             if (states.TryGetValue(id, out var state))
             {
@@ -91,13 +91,13 @@ internal sealed class SharePruneScheduler(ShareSettings settings, Dictionary<Sha
                 };
                 states[id] = state;
                 effects.Append(ShareRecords.Snapshot(id, state));
-                _records++;
+                _recordCount++;
             }
 
-            _rewrites.Dequeue();
+            _pendingSnapshots.Dequeue();
         }
 
         // This call starts only when the snapshots are committed.
-        effects.Calls.Add(_noted! with { Before = _noted.LogEnd });
+        effects.Calls.Add(_runningPrune! with { Before = _runningPrune.LogEnd });
     }
 }

@@ -78,15 +78,15 @@ internal static class ShareRecords
         switch (keyType)
         {
             case ShareSnapshotKey.ApiKey when ShareSnapshotKey.TryRead(keyBody, 0, out var snapshot):
-                return TrySnapshot(new(snapshot.GroupId, snapshot.TopicId, snapshot.Partition), value, states);
+                return TryReplaySnapshot(new(snapshot.GroupId, snapshot.TopicId, snapshot.Partition), value, states);
             case ShareUpdateKey.ApiKey when ShareUpdateKey.TryRead(keyBody, 0, out var update):
-                return TryUpdate(new(update.GroupId, update.TopicId, update.Partition), value, states);
+                return TryReplayUpdate(new(update.GroupId, update.TopicId, update.Partition), value, states);
             default:
                 return false;
         }
     }
 
-    private static bool TrySnapshot(in SharePartitionId id, byte[]? value, Dictionary<SharePartitionId, ShareState> states)
+    private static bool TryReplaySnapshot(in SharePartitionId id, byte[]? value, Dictionary<SharePartitionId, ShareState> states)
     {
         if (value is null)
         {
@@ -112,7 +112,7 @@ internal static class ShareRecords
         return true;
     }
 
-    private static bool TryUpdate(in SharePartitionId id, byte[]? value, Dictionary<SharePartitionId, ShareState> states)
+    private static bool TryReplayUpdate(in SharePartitionId id, byte[]? value, Dictionary<SharePartitionId, ShareState> states)
     {
         if (value is null)
         {
@@ -132,7 +132,7 @@ internal static class ShareRecords
             return false;
         }
 
-        states[id] = state.With(update.LeaderEpoch, update.StartOffset, update.DeliveryCompleteCount, batches);
+        states[id] = state.WithUpdate(update.LeaderEpoch, update.StartOffset, update.DeliveryCompleteCount, batches);
         return true;
     }
 }

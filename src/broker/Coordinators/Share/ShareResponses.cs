@@ -6,7 +6,7 @@ namespace Milena.Coordinators.Share;
 /// <summary>The share coordinator's request checks and read-only responses.</summary>
 internal sealed class ShareResponses(IReadOnlyDictionary<SharePartitionId, ShareState> states)
 {
-    private const int Unknown = -1;
+    private const int UnknownCount = -1;
 
     /// <summary>The error for a request whose records do not fit into one batch.</summary>
     public static (ErrorCode Error, string? Message) TooMuch { get; } =
@@ -53,7 +53,7 @@ internal sealed class ShareResponses(IReadOnlyDictionary<SharePartitionId, Share
         return NoError;
     }
 
-    public static (ErrorCode Error, string? Message) Check(
+    public static (ErrorCode Error, string? Message) CheckWrite(
         in SharePartitionId id, ShareState? state, WriteShareGroupStateRequest.PartitionData request, IReadOnlyList<StateBatch> batches)
     {
         var result = CheckReader(id, state, request.LeaderEpoch);
@@ -100,7 +100,7 @@ internal sealed class ShareResponses(IReadOnlyDictionary<SharePartitionId, Share
             StateEpoch = state?.StateEpoch ?? 0,
             LeaderEpoch = state?.LeaderEpoch ?? 0,
             StartOffset = state?.StartOffset ?? ShareState.NoStartOffset,
-            DeliveryCompleteCount = state?.CompleteCount ?? Unknown,
+            DeliveryCompleteCount = state?.CompleteCount ?? UnknownCount,
         };
     }
 }

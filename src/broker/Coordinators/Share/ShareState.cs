@@ -17,7 +17,7 @@ internal sealed record ShareState(
 
     /// <summary>The state after an update.</summary>
     /// <param name="startOffset">The new start offset; -1 for no change.</param>
-    public ShareState With(int leaderEpoch, long startOffset, int completeCount, IReadOnlyList<StateBatch> batches)
+    public ShareState WithUpdate(int leaderEpoch, long startOffset, int completeCount, IReadOnlyList<StateBatch> batches)
     {
         // The start offset never moves back, because an update may arrive late.
         var start = Math.Max(StartOffset, startOffset);

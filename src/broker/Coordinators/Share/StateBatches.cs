@@ -50,11 +50,11 @@ public static class StateBatches
         {
             while (index < older.Count && remainder.First < batch.First)
             {
-                Add(merged, remainder with { Last = Math.Min(remainder.Last, batch.First - 1) }, startOffset);
+                AppendOrCoalesce(merged, remainder with { Last = Math.Min(remainder.Last, batch.First - 1) }, startOffset);
                 AdvanceOlderTo(batch.First);
             }
 
-            Add(merged, batch, startOffset);
+            AppendOrCoalesce(merged, batch, startOffset);
             while (index < older.Count && remainder.First <= batch.Last)
             {
                 AdvanceOlderTo(batch.Last + 1);
@@ -63,7 +63,7 @@ public static class StateBatches
 
         while (index < older.Count)
         {
-            Add(merged, remainder, startOffset);
+            AppendOrCoalesce(merged, remainder, startOffset);
             AdvanceOlderTo(remainder.Last + 1);
         }
 
@@ -86,7 +86,7 @@ public static class StateBatches
         }
     }
 
-    private static void Add(List<StateBatch> batches, StateBatch batch, long startOffset)
+    private static void AppendOrCoalesce(List<StateBatch> batches, StateBatch batch, long startOffset)
     {
         if (batch.Last < startOffset)
         {

@@ -10,7 +10,7 @@ internal sealed class AddPartitionsHandler(TransactionSettings settings)
     public AddPartitionsToTxnResponse.AddPartitionsToTxnResult Add(
         Transaction? transaction, AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction request, short version, in TransactionStep step)
     {
-        var error = Check(transaction, request);
+        var error = ValidateProducer(transaction, request);
         if (error == ErrorCode.None && !request.VerifyOnly)
         {
             error = AddPartitions(transaction!, request, version, step);
@@ -30,7 +30,7 @@ internal sealed class AddPartitionsHandler(TransactionSettings settings)
         return isAdded ? ErrorCode.None : ErrorCode.TransactionAbortable;
     }
 
-    private static ErrorCode Check(
+    private static ErrorCode ValidateProducer(
         Transaction? transaction, AddPartitionsToTxnRequest.AddPartitionsToTxnTransaction request)
     {
         if (transaction is null)
@@ -83,7 +83,7 @@ internal sealed class AddPartitionsHandler(TransactionSettings settings)
 
         transaction.Partitions.UnionWith(newPartitions);
         transaction.PartitionBytes = bytes;
-        step.Record(transaction);
+        step.AppendState(transaction);
         return ErrorCode.None;
     }
 }

@@ -61,7 +61,7 @@ public sealed partial class MarkerDelivery(
             // A deleted topic needs no marker.
             remaining.RemoveWhere(partition => image.FindTopic(partition.Topic)?.Find(partition.Partition) is null);
             var byLeader = remaining.GroupBy(partition => image.FindTopic(partition.Topic)!.Find(partition.Partition)!.Leader);
-            var writes = byLeader.Select(leader => WriteAsync(leader.Key, markers, leaderEpoch, [.. leader]));
+            var writes = byLeader.Select(leader => WriteMarkersAsync(leader.Key, markers, leaderEpoch, [.. leader]));
             var results = await Task.WhenAll(writes).ConfigureAwait(false);
             var undelivered = results.SelectMany(result => result).ToList();
             if (undelivered.Count == 0)
@@ -91,7 +91,7 @@ public sealed partial class MarkerDelivery(
         }
     }
 
-    private async Task<IEnumerable<Undelivered>> WriteAsync(int leader, WriteMarkers markers, int coordinatorEpoch, List<TopicPartition> partitions)
+    private async Task<IEnumerable<Undelivered>> WriteMarkersAsync(int leader, WriteMarkers markers, int coordinatorEpoch, List<TopicPartition> partitions)
     {
         if (leader == NoLeader)
         {
@@ -108,7 +108,7 @@ public sealed partial class MarkerDelivery(
 
         try
         {
-            var errors = await RequestAsync(leader, markers, coordinatorEpoch, partitions).ConfigureAwait(false);
+            var errors = await WriteOnRemoteBrokerAsync(leader, markers, coordinatorEpoch, partitions).ConfigureAwait(false);
             return FindUndelivered(leader, partitions, errors);
         }
         catch (Exception error)
@@ -121,7 +121,7 @@ public sealed partial class MarkerDelivery(
     {
         foreach (var (partition, error) in partitions.Zip(errors))
         {
-            if (!IsDone(error))
+            if (!IsDeliveredOrObsolete(error))
             {
                 yield return new Undelivered(partition, $"the write on broker {leader} ended with {error}");
             }
@@ -129,7 +129,7 @@ public sealed partial class MarkerDelivery(
     }
 
     /// <returns>The error of each partition, in their order.</returns>
-    private async Task<ErrorCode[]> RequestAsync(int leader, WriteMarkers markers, int coordinatorEpoch, List<TopicPartition> partitions)
+    private async Task<ErrorCode[]> WriteOnRemoteBrokerAsync(int leader, WriteMarkers markers, int coordinatorEpoch, List<TopicPartition> partitions)
     {
         var topics = partitions
             .GroupBy(partition => partition.Topic)
@@ -177,7 +177,7 @@ public sealed partial class MarkerDelivery(
             if (route.Requests < MaxRequests)
             {
                 route.Requests++;
-                _ = Task.Run(() => SendAsync(leader, route));
+                _ = Task.Run(() => SendQueuedBatchesAsync(leader, route));
             }
         }
     }
@@ -186,9 +186,9 @@ public sealed partial class MarkerDelivery(
     /// Sends the queued batches of a broker until none is left. A batch without a response fails, and its transaction
     /// looks up the leaders again.
     /// </summary>
-    private async Task SendAsync(int leader, Route route)
+    private async Task SendQueuedBatchesAsync(int leader, Route route)
     {
-        while (TakeQueued(route) is { } batches)
+        while (TakeQueuedBatches(route) is { } batches)
         {
             WriteTxnMarkersResponse? response;
             try
@@ -210,7 +210,7 @@ public sealed partial class MarkerDelivery(
     }
 
     /// <returns>Null where nothing is queued: the sender ends then.</returns>
-    private List<MarkerBatch>? TakeQueued(Route route)
+    private List<MarkerBatch>? TakeQueuedBatches(Route route)
     {
         lock (_gate)
         {
@@ -227,7 +227,7 @@ public sealed partial class MarkerDelivery(
     }
 
     /// <summary>A partition that knows a later producer epoch has no open transaction of this epoch.</summary>
-    private static bool IsDone(ErrorCode error) => error is ErrorCode.None or ErrorCode.InvalidProducerEpoch;
+    private static bool IsDeliveredOrObsolete(ErrorCode error) => error is ErrorCode.None or ErrorCode.InvalidProducerEpoch;
 
     [LoggerMessage(Message = "The transaction of producer {ProducerId} lacks its marker in {Count} partitions, where read_committed consumers wait."
         + " The coordinator tries again. For {Partition}, {Reason}")]

@@ -22,13 +22,13 @@ public sealed class MarkerWriter(ReplicaHost replicas, CoordinatorDirectory coor
     {
         if (partition.Topic == TopicNames.ConsumerOffsets)
         {
-            return QueryGroupsAsync(partition, producer, marker, version);
+            return WriteThroughGroupCoordinatorAsync(partition, producer, marker, version);
         }
 
-        return AppendAsync(partition, producer, marker, version);
+        return AppendToReplicaAsync(partition, producer, marker, version);
     }
 
-    private async Task<ErrorCode> QueryGroupsAsync(TopicPartition partition, TransactionalProducer producer, EndTransactionMarker marker,
+    private async Task<ErrorCode> WriteThroughGroupCoordinatorAsync(TopicPartition partition, TransactionalProducer producer, EndTransactionMarker marker,
         short version)
     {
         var request = new WriteTxnMarkersRequest
@@ -54,7 +54,7 @@ public sealed class MarkerWriter(ReplicaHost replicas, CoordinatorDirectory coor
         return result.Error == ErrorCode.NotCoordinator ? ErrorCode.NotLeaderOrFollower : result.Error;
     }
 
-    private async Task<ErrorCode> AppendAsync(TopicPartition partition, TransactionalProducer producer, EndTransactionMarker marker, short version)
+    private async Task<ErrorCode> AppendToReplicaAsync(TopicPartition partition, TransactionalProducer producer, EndTransactionMarker marker, short version)
     {
         if (replicas.Find(partition) is not { } replica)
         {

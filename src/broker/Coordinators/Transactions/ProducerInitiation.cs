@@ -12,26 +12,26 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
     {
         if (request.TransactionTimeoutMs <= 0 || request.TransactionTimeoutMs > settings.MaxTimeout.TotalMilliseconds)
         {
-            return Reject(ErrorCode.InvalidTransactionTimeout);
+            return CreateErrorResponse(ErrorCode.InvalidTransactionTimeout);
         }
 
         if (!transactions.TryGetValue(request.TransactionalId!, out var transaction))
         {
             if (spareProducerId is null)
             {
-                return Reject(ErrorCode.CoordinatorNotAvailable);
+                return CreateErrorResponse(ErrorCode.CoordinatorNotAvailable);
             }
 
             transaction = new Transaction(request.TransactionalId!) { ProducerId = spareProducerId.Value, Epoch = 0 };
             transactions.Add(transaction.Id, transaction);
-            return Empty(transaction, request, step);
+            return ResetTransactionAndRespond(transaction, request, step);
         }
 
         var isRecovering = request.ProducerId != Transaction.NoProducerId;
         if (isRecovering && !IsLatestProducer(transaction, request) && !IsRetry(transaction, request))
         {
             // Only the latest producer of a transactional id may recover from an error (KIP-360).
-            return Reject(ErrorCode.ProducerFenced);
+            return CreateErrorResponse(ErrorCode.ProducerFenced);
         }
 
         if (transaction.Status == TransactionStatus.Ongoing)
@@ -63,12 +63,12 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
         {
             transaction.PreviousProducerId = isRecovering ? transaction.ProducerId : Transaction.NoProducerId;
             transaction.Epoch++;
-            return Empty(transaction, request, step);
+            return ResetTransactionAndRespond(transaction, request, step);
         }
 
         if (spareProducerId is null)
         {
-            return Reject(ErrorCode.CoordinatorNotAvailable);
+            return CreateErrorResponse(ErrorCode.CoordinatorNotAvailable);
         }
 
         transaction.PreviousProducerId = isRecovering ? transaction.ProducerId : Transaction.NoProducerId;
@@ -76,7 +76,7 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
 
         // Applications that look for leftover transactions take epoch 0 for a transactional id that was never used.
         transaction.Epoch = isRetired ? (short)1 : (short)0;
-        return Empty(transaction, request, step);
+        return ResetTransactionAndRespond(transaction, request, step);
     }
 
     private static bool IsLatestProducer(Transaction transaction, InitProducerIdRequest request) =>
@@ -97,16 +97,16 @@ internal sealed class ProducerInitiation(TransactionSettings settings, Dictionar
         return request.ProducerEpoch == transaction.LastEpoch && request.ProducerId == lastProducerId;
     }
 
-    private static InitProducerIdResponse Empty(Transaction transaction, InitProducerIdRequest request, in TransactionStep step)
+    private static InitProducerIdResponse ResetTransactionAndRespond(Transaction transaction, InitProducerIdRequest request, in TransactionStep step)
     {
         transaction.Status = TransactionStatus.Empty;
         transaction.TimeoutMs = request.TransactionTimeoutMs;
         transaction.StartMs = -1;
-        transaction.Clear();
-        step.Record(transaction);
+        transaction.ClearPartitions();
+        step.AppendState(transaction);
         return new() { ProducerId = transaction.ProducerId, ProducerEpoch = transaction.Epoch };
     }
 
-    private static InitProducerIdResponse Reject(ErrorCode error) =>
+    private static InitProducerIdResponse CreateErrorResponse(ErrorCode error) =>
         new() { ErrorCode = error, ProducerId = Transaction.NoProducerId, ProducerEpoch = Transaction.NoEpoch };
 }

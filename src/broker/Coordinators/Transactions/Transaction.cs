@@ -91,7 +91,7 @@ internal sealed class Transaction(string id)
 
     public bool IsNextProducerId(long producerId) => NextProducerId != NoProducerId && NextProducerId == producerId;
 
-    public void Clear()
+    public void ClearPartitions()
     {
         Partitions.Clear();
         PartitionBytes = 0;

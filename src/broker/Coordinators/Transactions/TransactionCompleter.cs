@@ -20,7 +20,7 @@ internal sealed class TransactionCompleter
     {
         if (transaction is null)
         {
-            return Reject(ErrorCode.InvalidProducerIdMapping);
+            return CreateErrorResponse(ErrorCode.InvalidProducerIdMapping);
         }
 
         var bumpsEpoch = apiVersion >= BumpingRequest;
@@ -31,10 +31,10 @@ internal sealed class TransactionCompleter
             // The client may already have its next producer id, and be ending the following transaction.
             if (transaction.IsEnding && transaction.IsNextProducerId(request.ProducerId))
             {
-                return Reject(ErrorCode.ConcurrentTransactions);
+                return CreateErrorResponse(ErrorCode.ConcurrentTransactions);
             }
 
-            return Reject(ErrorCode.InvalidProducerIdMapping);
+            return CreateErrorResponse(ErrorCode.InvalidProducerIdMapping);
         }
 
         if (transaction.Epoch != request.ProducerEpoch && !isRetry)
@@ -42,10 +42,10 @@ internal sealed class TransactionCompleter
             // While a transaction ends, its epoch is already raised. A request with the epoch before that is a retry.
             if (bothBumpEpochs && transaction.IsEnding && transaction.Epoch == request.ProducerEpoch + 1)
             {
-                return Reject(WhileEnding(transaction, request.Committed));
+                return CreateErrorResponse(GetErrorWhileEnding(transaction, request.Committed));
             }
 
-            return Reject(ErrorCode.ProducerFenced);
+            return CreateErrorResponse(ErrorCode.ProducerFenced);
         }
 
         switch (transaction.Status)
@@ -54,22 +54,22 @@ internal sealed class TransactionCompleter
                 break;
             case TransactionStatus.PrepareCommit or TransactionStatus.PrepareAbort when bothBumpEpochs:
                 // The epoch was raised, so a request that carries the new epoch is about the client's next transaction.
-                return Reject(ErrorCode.ConcurrentTransactions);
+                return CreateErrorResponse(ErrorCode.ConcurrentTransactions);
             case TransactionStatus.PrepareCommit or TransactionStatus.PrepareAbort:
-                return Reject(WhileEnding(transaction, request.Committed));
+                return CreateErrorResponse(GetErrorWhileEnding(transaction, request.Committed));
             case TransactionStatus.CompleteCommit or TransactionStatus.CompleteAbort when isRetry || !bumpsEpoch:
                 var wasCommitted = transaction.Status == TransactionStatus.CompleteCommit;
                 if (request.Committed != wasCommitted)
                 {
-                    return Reject(ErrorCode.InvalidTxnState);
+                    return CreateErrorResponse(ErrorCode.InvalidTxnState);
                 }
 
-                return Respond(transaction);
+                return CreateResponse(transaction);
             default:
                 // Clients of protocol version 2 may abort a transaction that never began, and rely on getting a new epoch.
                 if (!bumpsEpoch || request.Committed)
                 {
-                    return Reject(ErrorCode.InvalidTxnState);
+                    return CreateErrorResponse(ErrorCode.InvalidTxnState);
                 }
 
                 transaction.StartMs = step.WallTimeMs;
@@ -78,12 +78,12 @@ internal sealed class TransactionCompleter
 
         if (bumpsEpoch && transaction.IsUsedUp && spareProducerId is null)
         {
-            return Reject(ErrorCode.CoordinatorNotAvailable);
+            return CreateErrorResponse(ErrorCode.CoordinatorNotAvailable);
         }
 
         transaction.Version = bumpsEpoch ? TransactionRecords.BumpingVersion : (short)0;
-        Begin(transaction, request.Committed, spareProducerId, step);
-        return Respond(transaction);
+        PrepareCommitOrAbort(transaction, request.Committed, spareProducerId, step);
+        return CreateResponse(transaction);
     }
 
     /// <summary>Aborts an open transaction so that its producer can do no more.</summary>
@@ -91,7 +91,7 @@ internal sealed class TransactionCompleter
     {
         transaction.PreviousProducerId = Transaction.NoProducerId;
         BumpEpoch(transaction);
-        Begin(transaction, commit: false, spareProducerId: null, step);
+        PrepareCommitOrAbort(transaction, commit: false, spareProducerId: null, step);
     }
 
     /// <summary>Aborts an open transaction that its own producer has abandoned. The producer continues with the next epoch.</summary>
@@ -104,7 +104,7 @@ internal sealed class TransactionCompleter
             BumpEpoch(transaction);
         }
 
-        Begin(transaction, commit: false, spareProducerId: null, step);
+        PrepareCommitOrAbort(transaction, commit: false, spareProducerId: null, step);
     }
 
     /// <summary>Requests the markers for the transaction's partitions. Each new coordinator repeats this until they are written.</summary>
@@ -117,7 +117,7 @@ internal sealed class TransactionCompleter
     {
         var isCommit = transaction.Status == TransactionStatus.PrepareCommit;
         transaction.Status = isCommit ? TransactionStatus.CompleteCommit : TransactionStatus.CompleteAbort;
-        transaction.Clear();
+        transaction.ClearPartitions();
         if (transaction.NextProducerId != Transaction.NoProducerId)
         {
             transaction.PreviousProducerId = transaction.ProducerId;
@@ -126,7 +126,7 @@ internal sealed class TransactionCompleter
             transaction.NextProducerId = Transaction.NoProducerId;
         }
 
-        step.Record(transaction);
+        step.AppendState(transaction);
     }
 
     /// <summary>
@@ -153,7 +153,7 @@ internal sealed class TransactionCompleter
     private static void BumpEpoch(Transaction transaction) =>
         transaction.Epoch = (short)Math.Min(transaction.Epoch + 1, short.MaxValue);
 
-    private static void Begin(Transaction transaction, bool commit, long? spareProducerId, in TransactionStep step)
+    private static void PrepareCommitOrAbort(Transaction transaction, bool commit, long? spareProducerId, in TransactionStep step)
     {
         transaction.Status = commit ? TransactionStatus.PrepareCommit : TransactionStatus.PrepareAbort;
         if (transaction.BumpsEpochs)
@@ -172,18 +172,18 @@ internal sealed class TransactionCompleter
             return;
         }
 
-        step.Record(transaction);
+        step.AppendState(transaction);
         RequestMarkers(transaction, step);
     }
 
-    private static ErrorCode WhileEnding(Transaction transaction, bool commit)
+    private static ErrorCode GetErrorWhileEnding(Transaction transaction, bool commit)
     {
         var isCommitting = transaction.Status == TransactionStatus.PrepareCommit;
         return commit == isCommitting ? ErrorCode.ConcurrentTransactions : ErrorCode.InvalidTxnState;
     }
 
     /// <summary>The response, with the producer id and epoch of the next transaction.</summary>
-    private static EndTxnResponse Respond(Transaction transaction)
+    private static EndTxnResponse CreateResponse(Transaction transaction)
     {
         if (transaction.NextProducerId != Transaction.NoProducerId)
         {
@@ -193,5 +193,5 @@ internal sealed class TransactionCompleter
         return new() { ProducerId = transaction.ProducerId, ProducerEpoch = transaction.Epoch };
     }
 
-    private static EndTxnResponse Reject(ErrorCode error) => new() { ErrorCode = error };
+    private static EndTxnResponse CreateErrorResponse(ErrorCode error) => new() { ErrorCode = error };
 }

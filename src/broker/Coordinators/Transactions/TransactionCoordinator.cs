@@ -16,17 +16,17 @@ public sealed class TransactionCoordinator : ICoordinator
     /// <summary>How long a request waits for the markers of the previous transaction, before the client has to retry.</summary>
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
-    private const int MaxWaiting = 16;
+    private const int MaxParkedRequests = 16;
 
     /// <summary>
     /// From this version on, brokers send AddPartitionsToTxn. For clients of transaction protocol version 2 they also add the partitions.
     /// </summary>
-    private const short BrokersAdd = 4;
+    private const short FirstBrokerAddPartitionsVersion = 4;
 
     private readonly Dictionary<string, Transaction> _transactions = new(StringComparer.Ordinal);
     private readonly TransactionSettings _settings;
     private readonly ProducerInitiation _initiation;
-    private readonly AddPartitionsHandler _adding;
+    private readonly AddPartitionsHandler _addPartitionsHandler;
     private readonly TransactionAdmin _admin;
     private DateTimeOffset? _monotonicTime;
 
@@ -34,7 +34,7 @@ public sealed class TransactionCoordinator : ICoordinator
     {
         _settings = settings;
         _initiation = new ProducerInitiation(settings, _transactions);
-        _adding = new AddPartitionsHandler(settings);
+        _addPartitionsHandler = new AddPartitionsHandler(settings);
         _admin = new TransactionAdmin(_transactions);
     }
 
@@ -63,7 +63,7 @@ public sealed class TransactionCoordinator : ICoordinator
 
     public void Loaded(DateTimeOffset now, CoordinatorEffects effects)
     {
-        var step = StepAt(now, effects);
+        var step = CreateStep(now, effects);
         effects.SetTimer(TransactionTimers.Timeouts, _settings.TimeoutCheckInterval);
         effects.SetTimer(TransactionTimers.Expiry, _settings.ExpiryCheckInterval);
         foreach (var transaction in _transactions.Values.Where(transaction => transaction.Status == TransactionStatus.Ongoing))
@@ -81,14 +81,14 @@ public sealed class TransactionCoordinator : ICoordinator
 
     public void Handle(in CoordinatorRequest request, DateTimeOffset now, CoordinatorEffects effects)
     {
-        var step = StepAt(now, effects);
+        var step = CreateStep(now, effects);
         switch (request.Request)
         {
             case InitProducerIdRequest initiate:
-                Initiate(request, initiate, step);
+                HandleInitProducerId(request, initiate, step);
                 break;
             case AddPartitionsToTxnRequest add:
-                Add(request, add, step);
+                HandleAddPartitions(request, add, step);
                 break;
             case EndTxnRequest end:
                 var transaction = _transactions.GetValueOrDefault(end.TransactionalId);
@@ -111,31 +111,31 @@ public sealed class TransactionCoordinator : ICoordinator
     {
         var markers = (WriteMarkers)call;
         var transaction = _transactions[markers.TransactionalId];
-        TransactionCompleter.Complete(transaction, StepAt(now, effects));
+        TransactionCompleter.Complete(transaction, CreateStep(now, effects));
         effects.CancelTimer(TransactionTimers.WaitingOf(transaction.Id));
-        HandleNext(transaction, now, effects);
+        HandleNextParkedRequest(transaction, now, effects);
     }
 
     public void TimerFired(TimerName timer, DateTimeOffset now, CoordinatorEffects effects)
     {
-        var step = StepAt(now, effects);
+        var step = CreateStep(now, effects);
         if (timer == TransactionTimers.Timeouts)
         {
-            AbortLate(step);
+            AbortTimedOutTransactions(step);
         }
         else if (timer == TransactionTimers.Expiry)
         {
-            Expire(step);
+            RemoveExpiredTransactionalIds(step);
         }
         else if (_transactions.TryGetValue(timer.Owner, out var transaction))
         {
             if (transaction.IsEnding)
             {
-                RejectWaiting(transaction, ErrorCode.ConcurrentTransactions, effects);
+                RejectParkedRequests(transaction, ErrorCode.ConcurrentTransactions, effects);
             }
             else
             {
-                HandleNext(transaction, now, effects);
+                HandleNextParkedRequest(transaction, now, effects);
             }
         }
     }
@@ -144,7 +144,7 @@ public sealed class TransactionCoordinator : ICoordinator
     {
         foreach (var transaction in _transactions.Values)
         {
-            RejectWaiting(transaction, ErrorCode.NotCoordinator, effects);
+            RejectParkedRequests(transaction, ErrorCode.NotCoordinator, effects);
         }
     }
 
@@ -158,11 +158,11 @@ public sealed class TransactionCoordinator : ICoordinator
             + $"{string.Join(' ', transaction.Partitions.Select(partition => partition.ToString()).Order(StringComparer.Ordinal))}"),
     ];
 
-    private void Initiate(in CoordinatorRequest request, InitProducerIdRequest initiate, in TransactionStep step)
+    private void HandleInitProducerId(in CoordinatorRequest request, InitProducerIdRequest initiate, in TransactionStep step)
     {
         if (_transactions.TryGetValue(initiate.TransactionalId!, out var transaction) && transaction.IsEnding)
         {
-            Wait(transaction, request, step);
+            ParkRequest(transaction, request, step);
             return;
         }
 
@@ -174,12 +174,12 @@ public sealed class TransactionCoordinator : ICoordinator
         else
         {
             // The open transaction of this id is being aborted first.
-            Wait(transaction!, request, step);
+            ParkRequest(transaction!, request, step);
         }
     }
 
     /// <summary>Handles the next waiting request. Each request gets its own step, because the records of a step are one batch.</summary>
-    private void HandleNext(Transaction transaction, DateTimeOffset now, CoordinatorEffects effects)
+    private void HandleNextParkedRequest(Transaction transaction, DateTimeOffset now, CoordinatorEffects effects)
     {
         if (transaction.Waiting.Count == 0)
         {
@@ -197,17 +197,17 @@ public sealed class TransactionCoordinator : ICoordinator
     }
 
     /// <summary>Handles a request for one transaction. The caller has split a request for several transactions.</summary>
-    private void Add(in CoordinatorRequest request, AddPartitionsToTxnRequest add, in TransactionStep step)
+    private void HandleAddPartitions(in CoordinatorRequest request, AddPartitionsToTxnRequest add, in TransactionStep step)
     {
         var transactionRequest = add.Transactions[0];
         var transaction = _transactions.GetValueOrDefault(transactionRequest.TransactionalId);
-        var version = request.ApiVersion >= BrokersAdd ? TransactionRecords.BumpingVersion : (short)0;
-        var result = _adding.Add(transaction, transactionRequest, version, step);
+        var version = request.ApiVersion >= FirstBrokerAddPartitionsVersion ? TransactionRecords.BumpingVersion : (short)0;
+        var result = _addPartitionsHandler.Add(transaction, transactionRequest, version, step);
         if (!transactionRequest.VerifyOnly && transaction is { IsEnding: true } && HasConcurrencyError(result))
         {
             // Wait instead of refusing: producers start the next transaction as soon as the commit is confirmed, which is before its markers are
             // written.
-            Wait(transaction, request, step);
+            ParkRequest(transaction, request, step);
             return;
         }
 
@@ -219,11 +219,11 @@ public sealed class TransactionCoordinator : ICoordinator
             partition => partition.PartitionErrorCode == ErrorCode.ConcurrentTransactions));
 
     /// <summary>Parks a request until the previous transaction of its id has ended.</summary>
-    private static void Wait(Transaction transaction, in CoordinatorRequest request, in TransactionStep step)
+    private static void ParkRequest(Transaction transaction, in CoordinatorRequest request, in TransactionStep step)
     {
-        if (transaction.Waiting.Count == MaxWaiting)
+        if (transaction.Waiting.Count == MaxParkedRequests)
         {
-            Reject(request, ErrorCode.ConcurrentTransactions, step.Effects);
+            RejectRequest(request, ErrorCode.ConcurrentTransactions, step.Effects);
             return;
         }
 
@@ -235,17 +235,17 @@ public sealed class TransactionCoordinator : ICoordinator
         transaction.Waiting.Add(request);
     }
 
-    private static void RejectWaiting(Transaction transaction, ErrorCode error, CoordinatorEffects effects)
+    private static void RejectParkedRequests(Transaction transaction, ErrorCode error, CoordinatorEffects effects)
     {
         foreach (var request in transaction.Waiting)
         {
-            Reject(request, error, effects);
+            RejectRequest(request, error, effects);
         }
 
         transaction.Waiting.Clear();
     }
 
-    private static void Reject(in CoordinatorRequest request, ErrorCode error, CoordinatorEffects effects) =>
+    private static void RejectRequest(in CoordinatorRequest request, ErrorCode error, CoordinatorEffects effects) =>
         effects.Reply(request.ReplyTo, request.Request switch
         {
             AddPartitionsToTxnRequest add =>
@@ -253,9 +253,9 @@ public sealed class TransactionCoordinator : ICoordinator
             _ => new InitProducerIdResponse { ErrorCode = error, ProducerId = Transaction.NoProducerId, ProducerEpoch = Transaction.NoEpoch },
         });
 
-    private TransactionStep StepAt(DateTimeOffset now, CoordinatorEffects effects) => new(_monotonicTime ?? now, now, effects);
+    private TransactionStep CreateStep(DateTimeOffset now, CoordinatorEffects effects) => new(_monotonicTime ?? now, now, effects);
 
-    private void AbortLate(in TransactionStep step)
+    private void AbortTimedOutTransactions(in TransactionStep step)
     {
         var now = step.Now;
         var bytes = 0L;
@@ -276,7 +276,7 @@ public sealed class TransactionCoordinator : ICoordinator
         step.Effects.SetTimer(TransactionTimers.Timeouts, _settings.TimeoutCheckInterval);
     }
 
-    private void Expire(in TransactionStep step)
+    private void RemoveExpiredTransactionalIds(in TransactionStep step)
     {
         var cutoffMs = step.WallTimeMs - (long)_settings.IdExpiration.TotalMilliseconds;
         var bytes = 0L;

@@ -16,7 +16,7 @@ internal static class TransactionRecords
     private const int RecordOverheadBytes = 128;
     private const int PartitionOverheadBytes = 16;
 
-    public static CoordinatorRecord Of(Transaction transaction) => new(KeyOf(transaction.Id), new TransactionLogValue
+    public static CoordinatorRecord Of(Transaction transaction) => new(CreateKey(transaction.Id), new TransactionLogValue
     {
         ProducerId = transaction.ProducerId,
         PreviousProducerId = transaction.PreviousProducerId,
@@ -30,7 +30,7 @@ internal static class TransactionRecords
         ClientTransactionVersion = transaction.Version,
     }, ValueVersion);
 
-    public static CoordinatorRecord Tombstone(string transactionalId) => new(KeyOf(transactionalId), Value: null);
+    public static CoordinatorRecord Tombstone(string transactionalId) => new(CreateKey(transactionalId), Value: null);
 
     /// <summary>What a record without partitions takes at most.</summary>
     public static long MaxBytesOf(string transactionalId) =>
@@ -107,5 +107,5 @@ internal static class TransactionRecords
         return transaction;
     }
 
-    private static TransactionLogKey KeyOf(string id) => new() { TransactionalId = id };
+    private static TransactionLogKey CreateKey(string id) => new() { TransactionalId = id };
 }

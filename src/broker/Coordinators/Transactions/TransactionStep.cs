@@ -10,7 +10,7 @@ internal readonly record struct TransactionStep(DateTimeOffset Now, DateTimeOffs
     public long WallTimeMs => WallTime.ToUnixTimeMilliseconds();
 
     /// <summary>Appends the current state of a transactional id, and sets its update time.</summary>
-    public void Record(Transaction transaction)
+    public void AppendState(Transaction transaction)
     {
         transaction.UpdateMs = WallTimeMs;
         Effects.Append(TransactionRecords.Of(transaction));

@@ -14,13 +14,13 @@ internal static class AkkaKeys
 {
     public static IEnumerable<string> Check(Config given)
     {
-        var keys = KeysOf(given).ToList();
+        var keys = ListKeys(given).ToList();
         if (keys.Count == 0)
         {
             return [];
         }
 
-        var known = AkkaSettings.References().SelectMany(KeysOf).ToHashSet();
+        var known = AkkaSettings.References().SelectMany(ListKeys).ToHashSet();
         return
             from key in keys.Except(known)
             let nearest = Spelling.FindMistyped(key, known)
@@ -28,7 +28,7 @@ internal static class AkkaKeys
             select KnownKeys.Describe(key, nearest);
     }
 
-    private static IEnumerable<string> KeysOf(Config config)
+    private static IEnumerable<string> ListKeys(Config config)
     {
         if (config.IsEmpty)
         {
@@ -36,7 +36,7 @@ internal static class AkkaKeys
         }
 
         var keys = ListLeafPaths(config.Root, "");
-        return config.Fallback is { } fallback ? keys.Concat(KeysOf(fallback)) : keys;
+        return config.Fallback is { } fallback ? keys.Concat(ListKeys(fallback)) : keys;
     }
 
     private static IEnumerable<string> ListLeafPaths(HoconValue value, string path)

@@ -33,29 +33,29 @@ public sealed class AkkaLogger : ReceiveActor
 
         _logs = setup.Value.Logs;
         Receive<InitializeLogger>(_ => Sender.Tell(new LoggerInitialized()));
-        Receive<LogEvent>(Write);
+        Receive<LogEvent>(WriteEvent);
     }
 
-    private static bool IsRemoting(Type type) => type.Namespace?.StartsWith("Akka.Remote", StringComparison.Ordinal) == true;
+    private static bool IsRemotingType(Type type) => type.Namespace?.StartsWith("Akka.Remote", StringComparison.Ordinal) == true;
 
     /// <summary>The actor's namespace, with the host's part replaced by the category that log settings use.</summary>
-    private static string CategoryOf(Type actor) =>
+    private static string GetLogCategory(Type actor) =>
         actor.Namespace!.Replace(typeof(AkkaLogger).Namespace!, NodeLog.Category, StringComparison.Ordinal);
 
     private static bool IsRemotingEvent(LogEvent entry)
     {
-        if (IsRemoting(entry.LogClass) || entry.LogSource.StartsWith("remoting", StringComparison.OrdinalIgnoreCase))
+        if (IsRemotingType(entry.LogClass) || entry.LogSource.StartsWith("remoting", StringComparison.OrdinalIgnoreCase))
         {
             return true;
         }
 
-        return entry.Cause is { } cause && IsRemoting(cause.GetType());
+        return entry.Cause is { } cause && IsRemotingType(cause.GetType());
     }
 
-    private void Write(LogEvent entry)
+    private void WriteEvent(LogEvent entry)
     {
         var isFromMilena = entry.LogClass.FullName?.StartsWith("Milena.", StringComparison.Ordinal) == true;
-        var category = isFromMilena ? CategoryOf(entry.LogClass) : "Akka";
+        var category = isFromMilena ? GetLogCategory(entry.LogClass) : "Akka";
         var logger = _logs.CreateLogger(category);
         var level = entry.LogLevel() switch
         {

@@ -33,10 +33,10 @@ internal static class AkkaSettings
               enable-ssl = {{(configuration.ClusterTls ? "true" : "false")}}
             }
             """);
-        var builtIn = BuiltIn();
+        var builtIn = LoadBuiltInConfig();
         return configuration.Akka
             .WithFallback(address)
-            .WithFallback(Lengthened(builtIn, configuration.Timeouts))
+            .WithFallback(ScaleTimeouts(builtIn, configuration.Timeouts))
             .WithFallback(builtIn)
             .WithFallback(ConfigurationFactory.ParseString(SessionSerializer.Settings))
             .WithFallback(ClusterSharding.DefaultConfig())
@@ -47,12 +47,12 @@ internal static class AkkaSettings
     /// <summary>For the local actors of a node without the broker role.</summary>
     public static Config WithoutCluster(NodeConfiguration configuration) => configuration.Akka
         .WithFallback(ConfigurationFactory.ParseString("akka.actor.provider = local"))
-        .WithFallback(BuiltIn());
+        .WithFallback(LoadBuiltInConfig());
 
     /// <summary>The defaults of the node and of each part of Akka that it uses.</summary>
     public static IEnumerable<Config> References() =>
     [
-        BuiltIn(),
+        LoadBuiltInConfig(),
         ConfigurationFactory.Default(),
         ConfigurationFactory.FromResource<Akka.Remote.RemoteSettings>("Akka.Remote.Configuration.Remote.conf"),
         ConfigurationFactory.FromResource<Akka.Cluster.Cluster>("Akka.Cluster.Configuration.Cluster.conf"),
@@ -62,14 +62,14 @@ internal static class AkkaSettings
         Akka.Persistence.Persistence.DefaultConfig(),
     ];
 
-    private static Config BuiltIn()
+    private static Config LoadBuiltInConfig()
     {
         using var stream = typeof(AkkaSettings).Assembly.GetManifestResourceStream("reference.conf")!;
         using var reader = new StreamReader(stream);
         return ConfigurationFactory.ParseString(reader.ReadToEnd());
     }
 
-    private static Config Lengthened(Config builtIn, FailureTimeouts timeouts)
+    private static Config ScaleTimeouts(Config builtIn, FailureTimeouts timeouts)
     {
         var lines = SilenceTimeouts.Select(path => FormatSetting(path, timeouts.ForSilence(builtIn.GetTimeSpan(path))))
             .Concat(ResponseTimeouts.Select(path => FormatSetting(path, timeouts.ForResponse(builtIn.GetTimeSpan(path)))))

@@ -10,9 +10,9 @@ namespace Milena.Host;
 /// </remarks>
 internal static partial class BatchScheduling
 {
-    private const int Usual = 0;
-    private const int Batch = 3;
-    private const string OwnThreads = "/proc/self/task";
+    private const int DefaultPolicy = 0;
+    private const int BatchPolicy = 3;
+    private const string ThreadsDirectory = "/proc/self/task";
 
     /// <summary>
     /// Sets the policy for all existing threads; new threads inherit it. A non-default policy that the node was started with is kept.
@@ -20,7 +20,7 @@ internal static partial class BatchScheduling
     /// <remarks>Errors are ignored: the node also works under the default policy.</remarks>
     public static void Begin()
     {
-        if (!OperatingSystem.IsLinux() || GetPolicy(0) != Usual)
+        if (!OperatingSystem.IsLinux() || GetPolicy(0) != DefaultPolicy)
         {
             return;
         }
@@ -30,16 +30,16 @@ internal static partial class BatchScheduling
         do
         {
             hasChanged = false;
-            foreach (var path in Directory.EnumerateDirectories(OwnThreads))
+            foreach (var path in Directory.EnumerateDirectories(ThreadsDirectory))
             {
                 var thread = int.Parse(Path.GetFileName(path), CultureInfo.InvariantCulture);
-                if (GetPolicy(thread) != Usual)
+                if (GetPolicy(thread) != DefaultPolicy)
                 {
                     continue;
                 }
 
                 var priority = 0;
-                var result = SetPolicy(thread, Batch, in priority);
+                var result = SetPolicy(thread, BatchPolicy, in priority);
                 hasChanged |= result == 0;
             }
         }

@@ -20,7 +20,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     /// <summary>The built-in value of <see cref="HandOverTimeout"/>.</summary>
     public static readonly TimeSpan LeaveTimeout = TimeSpan.FromSeconds(3);
 
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan RetryBackoff = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The first pause is short, because a sole node elects itself within milliseconds.</summary>
     private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(5);
@@ -34,18 +34,18 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     private readonly Func<IReadOnlyList<LogDirectory>> _offlineDirectories;
     private readonly Func<MetadataImage, IReadOnlyList<Guid>> _cordonedDirectories;
     private readonly TimeSpan _reportTimeout;
-    private readonly Action<string> _failed;
+    private readonly Action<string> _failNode;
     private readonly CancellationTokenSource _stopping = new();
     private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
     private readonly TaskCompletionSource _unfenced = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private Task _running = Task.CompletedTask;
+    private Task _registrationLoop = Task.CompletedTask;
     private long _epoch = -1;
     private string _clusterId = "";
     private volatile IReadOnlyList<BrokerEndPoint>? _advertised;
 
     /// <summary>The failed directories that the controller does not know of yet, with the time at which each was noticed.</summary>
-    private readonly Dictionary<LogDirectory, long> _unreported = [];
+    private readonly Dictionary<LogDirectory, long> _unreportedFailures = [];
 
     /// <param name="offlineDirectories">The log directories that have failed.</param>
     /// <param name="cordonedDirectories">Returns the ids of the directories that take no new replicas, according to an image.</param>
@@ -69,7 +69,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
         _metadata = metadata;
         _time = time;
         _logger = logger;
-        _failed = failed;
+        _failNode = failed;
         _offlineDirectories = offlineDirectories;
         _cordonedDirectories = cordonedDirectories;
         _reportTimeout = tellWithin;
@@ -98,18 +98,18 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
                     case ErrorCode.None:
                         _clusterId = request.ClusterId;
                         Interlocked.Exchange(ref _epoch, response.BrokerEpoch);
-                        _running = SupervisedLoop.Restarts(CheckAgain).RunAsync(StayInAsync, _stopping.Token);
+                        _registrationLoop = SupervisedLoop.Restarts(ScheduleCheckAfterFailure).RunAsync(MaintainRegistrationAsync, _stopping.Token);
                         _changes.Writer.TryWrite(true);
                         return;
                     case ErrorCode.NotController:
                         break;
                     default:
-                        throw new StartupException(Explain(request, response.ErrorCode));
+                        throw new StartupException(ExplainRejection(request, response.ErrorCode));
                 }
             }
 
             await Task.Delay(backoff, _time, cancel);
-            backoff = backoff * 2 < Pause ? backoff * 2 : Pause;
+            backoff = backoff * 2 < RetryBackoff ? backoff * 2 : RetryBackoff;
         }
     }
 
@@ -130,7 +130,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     /// Asks the controller to move this broker's leaderships, so that clients need not wait until its absence is noticed. Gives up after the timeout.
     /// </summary>
     /// <returns>True if the controller has confirmed it.</returns>
-    public Task<bool> LeaveAsync(TimeSpan timeout) => QueryUntilAsync(wantShutDown: true, response => response.ShouldShutDown, timeout, Never);
+    public Task<bool> LeaveAsync(TimeSpan timeout) => SendHeartbeatsUntilAsync(wantShutDown: true, response => response.ShouldShutDown, timeout, Never);
 
     /// <summary>
     /// Like <see cref="LeaveAsync"/>, but also gives up when no other broker could lead. When all nodes stop at once, the last one would otherwise
@@ -141,7 +141,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
         var noOtherBroker = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _metadata.Observe(change => SignalIfLastBroker(change.Image));
         SignalIfLastBroker(_metadata.Current);
-        return QueryUntilAsync(wantShutDown: true, response => response.ShouldShutDown, timeout, noOtherBroker.Task);
+        return SendHeartbeatsUntilAsync(wantShutDown: true, response => response.ShouldShutDown, timeout, noOtherBroker.Task);
 
         void SignalIfLastBroker(MetadataImage image)
         {
@@ -153,10 +153,10 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     }
 
     /// <summary>Takes part again after <see cref="LeaveAsync"/>, without a restart.</summary>
-    public Task<bool> ReturnAsync(TimeSpan timeout) => QueryUntilAsync(wantShutDown: false, response => !response.IsFenced, timeout, Never);
+    public Task<bool> ReturnAsync(TimeSpan timeout) => SendHeartbeatsUntilAsync(wantShutDown: false, response => !response.IsFenced, timeout, Never);
 
     /// <param name="abandon">Completes when further requests are pointless.</param>
-    private async Task<bool> QueryUntilAsync(bool wantShutDown, Func<BrokerHeartbeatResponse, bool> isDone, TimeSpan timeout, Task abandon)
+    private async Task<bool> SendHeartbeatsUntilAsync(bool wantShutDown, Func<BrokerHeartbeatResponse, bool> isDone, TimeSpan timeout, Task abandon)
     {
         var startedAt = _time.GetTimestamp();
         while (Epoch >= 0 && !abandon.IsCompleted)
@@ -189,7 +189,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
                 }
             }
 
-            await Task.WhenAny(Task.Delay(Pause, _time), abandon);
+            await Task.WhenAny(Task.Delay(RetryBackoff, _time), abandon);
         }
 
         return false;
@@ -198,26 +198,26 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
-        await _running;
+        await _registrationLoop;
         _stopping.Dispose();
     }
 
-    private async Task StayInAsync()
+    private async Task MaintainRegistrationAsync()
     {
         await foreach (var _ in _changes.Reader.ReadAllAsync(_stopping.Token))
         {
-            await CheckAsync();
+            await CheckRegistrationAsync();
         }
     }
 
     /// <summary>Schedules another check after a failure, because the failed check may have consumed the last change notification.</summary>
-    private void CheckAgain(Exception error, TimeSpan pause)
+    private void ScheduleCheckAfterFailure(Exception error, TimeSpan pause)
     {
         _changes.Writer.TryWrite(true);
         LookFailed(_logger, error, pause);
     }
 
-    private async Task CheckAsync()
+    private async Task CheckRegistrationAsync()
     {
         var image = _metadata.Current;
         if (!image.Brokers.TryGetValue(_brokerId, out var self) || self.Epoch < Epoch)
@@ -228,14 +228,14 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
 
         if (self.Epoch > Epoch)
         {
-            _failed($"Another process has registered as node {_brokerId}. Give every node an id of its own with --node-id.");
+            _failNode($"Another process has registered as node {_brokerId}. Give every node an id of its own with --node-id.");
             return;
         }
 
         var offline = _offlineDirectories();
         var cordoned = _cordonedDirectories(image);
         var unreported = offline.Where(directory => self.LogDirectories.Contains(directory.Identity.DirectoryId));
-        var timeout = NextReportTimeout([.. unreported]);
+        var timeout = TrackUnreportedFailures([.. unreported]);
         if (timeout <= TimeSpan.Zero)
         {
             return;
@@ -244,9 +244,9 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
         if (!self.Fenced)
         {
             _unfenced.TrySetResult();
-            if (_unreported.Count == 0 && self.CordonedDirectories.ToHashSet().SetEquals(cordoned))
+            if (_unreportedFailures.Count == 0 && self.CordonedDirectories.ToHashSet().SetEquals(cordoned))
             {
-                await AdvertiseAsync(self);
+                await AdvertiseListenersAsync(self);
                 return;
             }
         }
@@ -266,7 +266,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
         }
     }
 
-    private async Task AdvertiseAsync(BrokerRegistration self)
+    private async Task AdvertiseListenersAsync(BrokerRegistration self)
     {
         if (_advertised is not { } listeners)
         {
@@ -290,7 +290,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
 
     private async Task ScheduleCheckAfterBackoffAsync()
     {
-        await Task.Delay(Pause, _time, _stopping.Token);
+        await Task.Delay(RetryBackoff, _time, _stopping.Token);
         _changes.Writer.TryWrite(true);
     }
 
@@ -300,17 +300,17 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
     /// </summary>
     /// <param name="unreported">The failed directories that the controller still lists as online.</param>
     /// <returns>How long the next request to the controller may take.</returns>
-    private TimeSpan NextReportTimeout(IReadOnlyList<LogDirectory> unreported)
+    private TimeSpan TrackUnreportedFailures(IReadOnlyList<LogDirectory> unreported)
     {
-        foreach (var reported in _unreported.Keys.Except(unreported).ToList())
+        foreach (var reported in _unreportedFailures.Keys.Except(unreported).ToList())
         {
-            _unreported.Remove(reported);
+            _unreportedFailures.Remove(reported);
         }
 
         var now = _time.GetTimestamp();
         foreach (var directory in unreported)
         {
-            _unreported.TryAdd(directory, now);
+            _unreportedFailures.TryAdd(directory, now);
         }
 
         if (unreported.Count == 0)
@@ -318,11 +318,11 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
             return RequestTimeout;
         }
 
-        var (oldestFailure, since) = _unreported.MinBy(pair => pair.Value);
+        var (oldestFailure, since) = _unreportedFailures.MinBy(pair => pair.Value);
         var remaining = _reportTimeout - _time.GetElapsedTime(since, now);
         if (remaining <= TimeSpan.Zero)
         {
-            _failed(
+            _failNode(
                 $"The disk under {oldestFailure.FullPath} failed, and the controller could not be notified within {_reportTimeout.TotalMilliseconds:0} ms "
                     + "(log.dir.failure.timeout.ms): until it knows, "
                     + "no other node leads its partitions. Fix the disk, or the connection to the controller, and start the node again.");
@@ -348,7 +348,7 @@ public sealed partial class BrokerLifecycle : IAsyncDisposable
         }
     }
 
-    private static string Explain(BrokerRegistrationRequest request, ErrorCode error) => error switch
+    private static string ExplainRejection(BrokerRegistrationRequest request, ErrorCode error) => error switch
     {
         ErrorCode.DuplicateBrokerRegistration =>
             $"Node {request.BrokerId} is in this cluster already, and lives. Give every node an id of its own with --node-id.",

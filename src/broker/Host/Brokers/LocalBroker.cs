@@ -85,7 +85,7 @@ public sealed class LocalBroker : IClusterAccess
         Authorizer = NodeAuthorizer.Of(configuration.Kafka, Metadata, configuration.Audit?.Topic, _ldap?.Groups);
         var logins = new LoginMechanisms(Metadata, Authorizer, time, log)
         {
-            Brokers = BrokerSecurity.PlainLoginOf(configuration),
+            Brokers = BrokerSecurity.FindPlainLogin(configuration),
             Directory = _ldap,
             Settings = configuration.Kafka,
         };

@@ -83,7 +83,7 @@ internal sealed record NodeBootstrap(
         }
         catch (Exception e)
         {
-            await EndAsync(system, transport);
+            await StopTransportAndSystemAsync(system, transport);
             if (e.IsDiskError())
             {
                 throw DataDirectories.Unusable(configuration, e);
@@ -95,11 +95,11 @@ internal sealed record NodeBootstrap(
 
     public async ValueTask DisposeAsync()
     {
-        await EndAsync(System, Transport);
+        await StopTransportAndSystemAsync(System, Transport);
         Directories.Dispose();
     }
 
-    private static async Task EndAsync(ActorSystem system, TcpQuorumTransport transport)
+    private static async Task StopTransportAndSystemAsync(ActorSystem system, TcpQuorumTransport transport)
     {
         await transport.DisposeAsync();
         await Task.WhenAny(system.Terminate(), Task.Delay(SystemTimeout));
@@ -126,7 +126,7 @@ internal sealed record NodeBootstrap(
         catch (Exception e)
         {
             await transport.DisposeAsync();
-            if (SocketErrorIn(e) is { } socketError)
+            if (FindSocketError(e) is { } socketError)
             {
                 throw new StartupException(
                     $"Cannot listen for other nodes on {configuration.ClusterListen}: {socketError.Message.TrimEnd('.')}. Stop what listens there, "
@@ -138,7 +138,7 @@ internal sealed record NodeBootstrap(
     }
 
     /// <summary>Finds a socket error, which Akka wraps several times in exceptions of different types.</summary>
-    private static SocketException? SocketErrorIn(Exception? error)
+    private static SocketException? FindSocketError(Exception? error)
     {
         for (var cause = error; cause is not null; cause = cause.InnerException)
         {

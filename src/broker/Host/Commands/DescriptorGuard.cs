@@ -25,7 +25,7 @@ internal sealed partial class DescriptorGuard : IDescriptorOwner, IDisposable
     {
         _log = log;
         _stopping = stopping;
-        LoadRestOfBroker();
+        PreloadLateAssemblies();
         DescriptorReserve.Owner = this;
         AppDomain.CurrentDomain.AssemblyLoad += WaitForReserve;
     }
@@ -54,7 +54,7 @@ internal sealed partial class DescriptorGuard : IDescriptorOwner, IDisposable
     }
 
     /// <summary>No reserve helps when the whole system is out of descriptors, and the broker must outlast that too.</summary>
-    private static void LoadRestOfBroker()
+    private static void PreloadLateAssemblies()
     {
         foreach (var name in LateAssemblies)
         {

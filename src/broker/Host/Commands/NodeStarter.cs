@@ -26,7 +26,7 @@ internal sealed partial class NodeStarter(NodeConfiguration configuration, ILogg
                 _previousExit = node.Ended;
                 return node;
             }
-            catch (Exception error) when (MayPass(error))
+            catch (Exception error) when (IsTransientShortage(error))
             {
                 var log = logs.CreateLogger(NodeLog.Category);
                 StartPostponed(log, configuration.DataDirectory, RetryDelay.TotalSeconds, error.GetBaseException().Message);
@@ -36,7 +36,7 @@ internal sealed partial class NodeStarter(NodeConfiguration configuration, ILogg
     }
 
     /// <summary>If descriptors or memory do not suffice for the first start, the limits of the process are too low, and waiting is no use.</summary>
-    private bool MayPass(Exception error) => Shortages.Classify(error) switch
+    private bool IsTransientShortage(Exception error) => Shortages.Classify(error) switch
     {
         Shortage.None => false,
         Shortage.Space or Shortage.FileInUse => true,

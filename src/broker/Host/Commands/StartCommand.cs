@@ -46,7 +46,7 @@ public sealed partial class StartCommand(IReadOnlyList<NodeModule> modules) : IC
     {
         try
         {
-            await terminal.Output.WriteLineAsync(StartupBanner.Of(served.Node, served.Health));
+            await terminal.Output.WriteLineAsync(StartupBanner.Format(served.Node, served.Health));
         }
         catch (IOException error)
         {

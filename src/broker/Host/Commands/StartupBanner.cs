@@ -7,7 +7,7 @@ namespace Milena.Host.Commands;
 internal static class StartupBanner
 {
     /// <param name="health">Null where health is not served.</param>
-    public static string Of(MilenaNode node, Uri? health)
+    public static string Format(MilenaNode node, Uri? health)
     {
         var version = typeof(MilenaNode).Assembly.GetName().Version?.ToString(3);
         var role = node.Context.Broker is null ? "services for cluster" : $"node {node.NodeId} of cluster";
@@ -38,13 +38,13 @@ internal static class StartupBanner
         var browserEndpointsFirst = node.Context.All<IServiceEndpoint>().OrderBy(endpoint => !endpoint.Port.IsForBrowsers);
         foreach (var endpoint in browserEndpointsFirst)
         {
-            var address = endpoint.Port.IsHttp ? TextOf(endpoint.Address) : endpoint.Address?.Authority;
+            var address = endpoint.Port.IsHttp ? FormatUrl(endpoint.Address) : endpoint.Address?.Authority;
             yield return (endpoint.Port.Name, address);
         }
 
-        yield return ("health", TextOf(health));
+        yield return ("health", FormatUrl(health));
         yield return ("data", FormatDataDirectories(node));
-        yield return ("try", ExampleFor(node));
+        yield return ("try", CreateExampleCommand(node));
     }
 
     private static string? FormatDataDirectories(MilenaNode node) => node.Context.Cluster switch
@@ -55,7 +55,7 @@ internal static class StartupBanner
     };
 
     /// <returns>Null for a listener with TLS or a login, whose example would need more than one line.</returns>
-    private static string? ExampleFor(MilenaNode node)
+    private static string? CreateExampleCommand(MilenaNode node)
     {
         if (node.Bound is not [var (listener, port), ..] || listener.HasTls || listener.HasSasl)
         {
@@ -66,5 +66,5 @@ internal static class StartupBanner
         return $"echo hello | kcat -b {address} -t greetings -P; kcat -b {address} -t greetings -C -e";
     }
 
-    private static string? TextOf(Uri? address) => address?.ToString().TrimEnd('/');
+    private static string? FormatUrl(Uri? address) => address?.ToString().TrimEnd('/');
 }

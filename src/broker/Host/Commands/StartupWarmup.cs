@@ -21,11 +21,11 @@ internal static class StartupWarmup
 
     internal static void Run()
     {
-        LoadAkkasDependencies();
+        LoadAkkaDependencies();
         ApplyMetadata();
     }
 
-    private static void LoadAkkasDependencies()
+    private static void LoadAkkaDependencies()
     {
         // The first duration compiles a large regular expression.
         _ = ConfigurationFactory.ParseString("duration = 1s").GetTimeSpan("duration");

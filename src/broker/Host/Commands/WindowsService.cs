@@ -45,7 +45,7 @@ public sealed class WindowsService : ServiceBase
         var log = TextWriter.Synchronized(new EventWriter(EventLog));
         Console.SetError(log);
         _node = Task.Run(() => RunNodeAsync(new Terminal(log, log)));
-        _ = EndAsync();
+        _ = HandleNodeExitAsync();
     }
 
     protected override void OnStop()
@@ -87,7 +87,7 @@ public sealed class WindowsService : ServiceBase
     }
 
     /// <summary>Acts on a node that ends by itself.</summary>
-    private async Task EndAsync()
+    private async Task HandleNodeExitAsync()
     {
         var code = await _node;
         if (_stop.IsCancellationRequested)

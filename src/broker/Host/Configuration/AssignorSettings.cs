@@ -17,9 +17,9 @@ internal static class AssignorSettings
         }
 
         var names = SettingDefinition.SplitList(configured);
-        var known = names.Select(BuiltIn).OfType<string>().Distinct().ToList();
+        var known = names.Select(FindBuiltInAssignor).OfType<string>().Distinct().ToList();
         kafka[Setting] = known.Count > 0 ? string.Join(',', known) : SettingTable.Broker.Find(Setting)!.Default!;
-        if (names.All(name => BuiltIn(name) is not null))
+        if (names.All(name => FindBuiltInAssignor(name) is not null))
         {
             return [];
         }
@@ -27,7 +27,7 @@ internal static class AssignorSettings
         return [$"{Setting} is {kafka[Setting]} instead of {configured}: only the assignors uniform and range exist here"];
     }
 
-    private static string? BuiltIn(string name) => name switch
+    private static string? FindBuiltInAssignor(string name) => name switch
     {
         "uniform" or $"{Package}UniformAssignor" => "uniform",
         "range" or $"{Package}RangeAssignor" => "range",

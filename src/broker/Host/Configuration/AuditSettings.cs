@@ -14,7 +14,7 @@ public sealed record AuditSettings(string Topic, AuditedKinds Events)
         var events = AuditedKinds.None;
         foreach (var name in SettingDefinition.SplitList(settings.GetValueOrDefault(NodeKeys.AuditEvents, "management")))
         {
-            events |= KindOf(name);
+            events |= ParseEventKind(name);
         }
 
         if (settings.GetValueOrDefault(NodeKeys.AuditTopic) is not { Length: > 0 } topic)
@@ -35,7 +35,7 @@ public sealed record AuditSettings(string Topic, AuditedKinds Events)
         return new AuditSettings(topic, events);
     }
 
-    private static AuditedKinds KindOf(string name) => name switch
+    private static AuditedKinds ParseEventKind(string name) => name switch
     {
         "none" => AuditedKinds.None,
         "management" => AuditedKinds.Management,

@@ -37,7 +37,7 @@ public sealed record CommandLine(
           --node-id N                 this node's id in the cluster      (default: 1); auto: the cluster gives it one
           --join HOST:PORT,...        the nodes to meet, by their --cluster-listen; the same list on each of them
           --quorum-listen HOST:PORT   where the metadata quorum talks    (default: one port above --cluster-listen)
-          --metrics-listen HOST:PORT  where metrics, health and draining are served over HTTP, usually port 9404 (default: off){PortLines(modules)}
+          --metrics-listen HOST:PORT  where metrics, health and draining are served over HTTP, usually port 9404 (default: off){FormatPortOptions(modules)}
           --roles ROLE,...            what the node serves: {string.Join(", ", NodeRoles.Of(modules))} (default: all of them)
           --bootstrap-server HOST:PORT,...
                                       for --roles without broker: the cluster to work on, Milena or any Kafka
@@ -46,7 +46,7 @@ public sealed record CommandLine(
                                       the variable MILENA_ADD_SCRAM keeps the password out of lists of processes
           --release-version VERSION   a new cluster takes the feature levels of this Kafka release, such as 4.1 (default: the latest)
           --feature NAME=LEVEL        a new cluster takes this level of one feature, such as share.version=0; can be repeated
-          --set KEY=VALUE             any setting: a Kafka broker setting, or a path that begins with {Prefixes(modules)} or milena.
+          --set KEY=VALUE             any setting: a Kafka broker setting, or a path that begins with {FormatSectionPrefixes(modules)} or milena.
           --version                   which version this is
           --help                      this text
         """;
@@ -78,14 +78,14 @@ public sealed record CommandLine(
 
         for (; position < arguments.Count; position++)
         {
-            var (name, value) = Split(arguments, options, ref position);
+            var (name, value) = ReadOption(arguments, options, ref position);
             if (name == "--config")
             {
                 configFile = value;
             }
             else if (name == "--set")
             {
-                settings.Add(Assignment(value));
+                settings.Add(ParseAssignment(value));
             }
             else if (options.TryGetValue(name, out var key))
             {
@@ -108,7 +108,7 @@ public sealed record CommandLine(
         return new CommandLine(modules, configFile, settings, WantsHelp: false);
     }
 
-    private static string PortLines(IEnumerable<NodeModule> modules) =>
+    private static string FormatPortOptions(IEnumerable<NodeModule> modules) =>
         string.Concat(modules.SelectMany(module => module.Ports).Select(FormatPortOption));
 
     private static string FormatPortOption(ServicePort port)
@@ -117,10 +117,10 @@ public sealed record CommandLine(
         return $"\n  {usage,-27} where {port.Help} (default: {port.DefaultAddress}{port.DefaultCondition}); none: off";
     }
 
-    private static string Prefixes(IEnumerable<NodeModule> modules) =>
+    private static string FormatSectionPrefixes(IEnumerable<NodeModule> modules) =>
         string.Join(", ", modules.SelectMany(module => module.Sections).Select(section => section.Prefix).Prepend("akka."));
 
-    private static (string Name, string Value) Split(IReadOnlyList<string> arguments, Dictionary<string, string> options, ref int position)
+    private static (string Name, string Value) ReadOption(IReadOnlyList<string> arguments, Dictionary<string, string> options, ref int position)
     {
         var argument = arguments[position];
         var equals = argument.IndexOf('=');
@@ -143,7 +143,7 @@ public sealed record CommandLine(
         return (argument, arguments[position]);
     }
 
-    private static KeyValuePair<string, string> Assignment(string text)
+    private static KeyValuePair<string, string> ParseAssignment(string text)
     {
         var equals = text.IndexOf('=');
         if (equals <= 0)

@@ -27,7 +27,7 @@ public static class DurabilitySettings
         var bytesPerSecond = own.Number(ScrubBytesPerSecond, defaults.BytesPerSecond, 0, long.MaxValue);
         var intervalMs = own.Number(ScrubIntervalMs, (long)defaults.Interval.TotalMilliseconds, 1, int.MaxValue);
         var scrub = new ScrubSettings(bytesPerSecond, TimeSpan.FromMilliseconds(intervalMs));
-        var lossAcceptedFor = SettingDefinition.SplitList(own.GetValueOrDefault(AcceptLoss) ?? "").Select(PartitionOf);
+        var lossAcceptedFor = SettingDefinition.SplitList(own.GetValueOrDefault(AcceptLoss) ?? "").Select(ParsePartition);
         return new RepairSettings(scrub, lossAcceptedFor.ToHashSet());
     }
 
@@ -50,7 +50,7 @@ public static class DurabilitySettings
         kafka[FlushMessages] = "1";
     }
 
-    private static TopicPartition PartitionOf(string name)
+    private static TopicPartition ParsePartition(string name)
     {
         if (!TopicPartition.TryParse(name, out var partition))
         {

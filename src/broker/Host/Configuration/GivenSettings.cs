@@ -28,9 +28,9 @@ public sealed class GivenSettings
         _sections = _names.Sections.ToDictionary(section => section.Name, _ => new Dictionary<string, string>());
         File = commandLine.ConfigFile is { } path ? ConfigurationFile.Read(path, _names, FindVariable) : ConfigurationFile.None;
         Warnings = [.. File.Warnings];
-        Take(File.Settings);
-        var unrecognizedVariables = TakeVariables(environment);
-        Take(commandLine.Settings);
+        AddSettings(File.Settings);
+        var unrecognizedVariables = AddEnvironmentVariables(environment);
+        AddSettings(commandLine.Settings);
         WarnOfUnknownVariables(unrecognizedVariables);
 
         string? FindVariable(string name)
@@ -132,7 +132,7 @@ public sealed class GivenSettings
     {
         foreach (var variable in variables.Order(StringComparer.Ordinal))
         {
-            if (!IsReferredTo(variable) && UnknownVariables.Check(variable, _names) is { } warning)
+            if (!IsVariableReferenced(variable) && UnknownVariables.Check(variable, _names) is { } warning)
             {
                 Warnings.Add(warning);
             }
@@ -141,21 +141,21 @@ public sealed class GivenSettings
 
     /// <summary>Whether a variable has the prefix of a section without being meant as one of its settings.</summary>
     private bool HasOtherPurpose(string variable, string value) =>
-        UnknownVariables.IsServiceLink(variable, value) || IsReferredTo(variable);
+        UnknownVariables.IsServiceLink(variable, value) || IsVariableReferenced(variable);
 
-    private void Take(IEnumerable<KeyValuePair<string, string>> settings)
+    private void AddSettings(IEnumerable<KeyValuePair<string, string>> settings)
     {
         foreach (var (key, value) in settings)
         {
-            if (_names.OwnKeyOf(key) is { } own)
+            if (_names.FindOwnKey(key) is { } own)
             {
-                TakeOwn(own, value);
+                AddNodeSetting(own, value);
             }
             else if (key.StartsWith("akka.", StringComparison.Ordinal))
             {
                 _akka.Add(new(key, value));
             }
-            else if (_names.SectionOf(key) is { } section)
+            else if (_names.FindSection(key) is { } section)
             {
                 var sectionKey = section.KeepsPrefix ? key : key[section.Prefix.Length..];
                 _sections[section.Name][sectionKey] = value;
@@ -168,22 +168,22 @@ public sealed class GivenSettings
     }
 
     /// <returns>The variables that name no setting.</returns>
-    private List<string> TakeVariables(IEnumerable<KeyValuePair<string, string>> environment)
+    private List<string> AddEnvironmentVariables(IEnumerable<KeyValuePair<string, string>> environment)
     {
         List<string> unrecognized = [];
         foreach (var (variable, value) in environment)
         {
-            if (SettingNames.KafkaSettingOf(variable) is { } key && SettingTable.Broker.Find(key) is not null)
+            if (SettingNames.ToKafkaSettingName(variable) is { } key && SettingTable.Broker.Find(key) is not null)
             {
                 Kafka[key] = value;
             }
-            else if (_names.OwnKeyOfVariable(variable) is { } own)
+            else if (_names.FindOwnKeyForVariable(variable) is { } own)
             {
-                TakeOwn(own, value);
+                AddNodeSetting(own, value);
             }
             else if (_names.Sections.FirstOrDefault(section => variable.StartsWith(section.VariablePrefix, StringComparison.Ordinal)) is { } matchingSection)
             {
-                var name = SettingNames.NameOf(variable[matchingSection.VariablePrefix.Length..]);
+                var name = SettingNames.ToSettingName(variable[matchingSection.VariablePrefix.Length..]);
                 _sections[matchingSection.Name][name] = value;
                 _variables[(matchingSection.Name, name)] = new(variable, value);
             }
@@ -197,10 +197,10 @@ public sealed class GivenSettings
     }
 
     /// <summary>Whether a substitution reads a variable, or a reference to a provider such as <c>${env:NAME}</c>.</summary>
-    private bool IsReferredTo(string variable) => _substituted.Contains(variable)
+    private bool IsVariableReferenced(string variable) => _substituted.Contains(variable)
         || Kafka.Values.Concat(Own.Values).Any(value => value.Contains($":{variable}}}", StringComparison.Ordinal));
 
-    private void TakeOwn(string key, string value)
+    private void AddNodeSetting(string key, string value)
     {
         // The disk reserve can change at run time, so it is kept with the broker's settings.
         var settings = key == NodeKeys.DiskReserve ? Kafka : Own;

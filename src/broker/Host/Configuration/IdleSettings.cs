@@ -8,26 +8,26 @@ namespace Milena.Host.Configuration;
 /// <summary>Tells the operator which settings a node was given and does not act on.</summary>
 internal static partial class IdleSettings
 {
-    private const string Meeting = "nodes meet at the addresses in --join";
+    private const string JoinExplanation = "nodes meet at the addresses in --join";
 
     /// <summary>Settings of Kafka whose purpose is served by something else here.</summary>
-    private static readonly FrozenDictionary<string, string> Replaced = new Dictionary<string, string>
+    private static readonly FrozenDictionary<string, string> ReplacedSettings = new Dictionary<string, string>
     {
         ["process.roles"] = "every node is a broker, and votes on the metadata where the cluster needs it to",
-        ["controller.quorum.voters"] = Meeting,
-        ["controller.quorum.bootstrap.servers"] = Meeting,
+        ["controller.quorum.voters"] = JoinExplanation,
+        ["controller.quorum.bootstrap.servers"] = JoinExplanation,
         ["controller.listener.names"] = "these listeners are not opened, since nodes talk to each other at --cluster-listen and --quorum-listen",
     }.ToFrozenDictionary();
 
     public static void Log(NodeConfiguration configuration, ILogger logger)
     {
-        foreach (var name in configuration.Kafka.SetNames.Where(Replaced.ContainsKey).Order(StringComparer.Ordinal))
+        foreach (var name in configuration.Kafka.SetNames.Where(ReplacedSettings.ContainsKey).Order(StringComparer.Ordinal))
         {
-            HasNoEffect(logger, name, Replaced[name]);
+            HasNoEffect(logger, name, ReplacedSettings[name]);
         }
 
         var unsupported = configuration.Kafka.SetNames
-            .Where(name => !Replaced.ContainsKey(name))
+            .Where(name => !ReplacedSettings.ContainsKey(name))
             .Where(name => SettingsWithoutEffect.Contains(name) || IsUnsupportedLoginHandler(configuration, name))
             .Order(StringComparer.Ordinal)
             .ToList();

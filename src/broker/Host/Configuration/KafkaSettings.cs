@@ -45,12 +45,12 @@ internal static class KafkaSettings
             throw new StartupException(cordonError);
         }
 
-        given.Warnings.AddRange(FindErrors(given));
+        given.Warnings.AddRange(FindWarnings(given));
         return corrections;
     }
 
     /// <returns><see cref="NodeIdDecision.NoId"/> for <c>auto</c>.</returns>
-    public static int NodeIdOf(GivenSettings given)
+    public static int ReadNodeId(GivenSettings given)
     {
         var kafkaNodeId = given.Kafka.TryGetValue("node.id", out var id) ? int.Parse(id, CultureInfo.InvariantCulture) : 1;
         if (given.Own.GetValueOrDefault(NodeKeys.NodeId) == "auto")
@@ -62,7 +62,7 @@ internal static class KafkaSettings
     }
 
     /// <returns>Null where there is no tiered storage.</returns>
-    public static TierChoice? TierOf(GivenSettings given)
+    public static TierChoice? ReadTier(GivenSettings given)
     {
         var tier = TierSettings.Read(given.Own);
         var isEnabled = given.Kafka.TryGetValue(TierEnable, out var text) && bool.Parse(text);
@@ -79,7 +79,7 @@ internal static class KafkaSettings
     }
 
     /// <summary>The seed nodes to join; empty for a standalone node.</summary>
-    public static List<HostPort> JoinOf(GivenSettings given)
+    public static List<HostPort> ReadJoinAddresses(GivenSettings given)
     {
         var addresses = SettingDefinition.SplitList(given.Own.GetValueOrDefault(NodeKeys.Join, ""))
             .Select(address => HostPort.Parse(address, NodeKeys.Join)).Distinct().ToList();
@@ -114,7 +114,7 @@ internal static class KafkaSettings
         return new StaticSettings(kafka);
     }
 
-    private static IEnumerable<string> FindErrors(GivenSettings given)
+    private static IEnumerable<string> FindWarnings(GivenSettings given)
     {
         if (given.KafkaLogDirs is { } ignored && ignored != given.DataDirectory)
         {

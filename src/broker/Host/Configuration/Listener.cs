@@ -24,14 +24,14 @@ public sealed record Listener(string Name, HostPort Bind, HostPort Advertised, s
     /// <exception cref="StartupException">A listener is named twice, or its protocol is missing or unknown.</exception>
     public static IReadOnlyList<Listener> Parse(string? listen, IReadOnlyDictionary<string, string> kafka)
     {
-        var protocols = Map(
+        var protocols = ParseProtocolMap(
             kafka.GetValueOrDefault("listener.security.protocol.map") ?? SettingTable.Broker.Find("listener.security.protocol.map")!.Default!);
         // Kafka's controller listeners are skipped: here the quorum has its own address.
         var controllers = SettingDefinition.SplitList(kafka.GetValueOrDefault("controller.listener.names") ?? "")
             .Select(name => name.ToUpperInvariant())
             .ToHashSet();
         var bound = ParseBindAddresses(listen, kafka, controllers);
-        var advertised = Split(kafka.GetValueOrDefault("advertised.listeners") ?? "", "advertised.listeners", controllers)
+        var advertised = ParseListenerList(kafka.GetValueOrDefault("advertised.listeners") ?? "", "advertised.listeners", controllers)
             .ToDictionary(entry => entry.Name, entry => entry.Address);
         var listeners = new List<Listener>();
         foreach (var (name, address) in bound)
@@ -76,7 +76,7 @@ public sealed record Listener(string Name, HostPort Bind, HostPort Advertised, s
 
         if (kafka.GetValueOrDefault("listeners") is { } configured)
         {
-            return Split(configured, "listeners", controllers);
+            return ParseListenerList(configured, "listeners", controllers);
         }
 
         return [("PLAINTEXT", new HostPort("127.0.0.1", 9092) { IsDefaultHost = true })];
@@ -86,7 +86,7 @@ public sealed record Listener(string Name, HostPort Bind, HostPort Advertised, s
     private static HostPort GetDefaultAdvertisedAddress(HostPort bind) =>
         bind.IsWildcard ? bind with { Host = Dns.GetHostName() } : bind;
 
-    private static List<(string Name, HostPort Address)> Split(string text, string setting, HashSet<string> controllers)
+    private static List<(string Name, HostPort Address)> ParseListenerList(string text, string setting, HashSet<string> controllers)
     {
         var entries = SettingDefinition.SplitList(text)
             .Select(item => ParseListenerEntry(item, setting))
@@ -111,7 +111,7 @@ public sealed record Listener(string Name, HostPort Bind, HostPort Advertised, s
     }
 
     /// <summary>Parses the protocol map. If a name appears twice, the last entry counts, as in Kafka.</summary>
-    private static Dictionary<string, string> Map(string text)
+    private static Dictionary<string, string> ParseProtocolMap(string text)
     {
         var protocols = new Dictionary<string, string>();
         foreach (var pair in SettingDefinition.SplitList(text).Select(pair => pair.Split(':', 2, StringSplitOptions.TrimEntries)))

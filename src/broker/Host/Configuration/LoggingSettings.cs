@@ -8,19 +8,19 @@ namespace Milena.Host.Configuration;
 internal sealed record LoggingSettings(LogLevel Level, LogFormat Format, IReadOnlyList<(string Logger, LogLevel Level)> Loggers)
 {
     /// <summary>Kafka's names, indexed by <see cref="LogLevel"/>.</summary>
-    private static readonly string[] Names = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL", "OFF"];
+    private static readonly string[] LevelNames = ["TRACE", "DEBUG", "INFO", "WARN", "ERROR", "FATAL", "OFF"];
 
     /// <exception cref="StartupException">The format is unknown, or a logger has no name or no level.</exception>
     public static LoggingSettings Read(IReadOnlyDictionary<string, string> own, Action<string> warn)
     {
-        var level = LevelOf(own.GetValueOrDefault(NodeKeys.LogLevel, ""), warn);
+        var level = ParseLevel(own.GetValueOrDefault(NodeKeys.LogLevel, ""), warn);
         var format = own.GetValueOrDefault(NodeKeys.LogFormat) switch
         {
             null or "text" => LogFormat.Text,
             "json" => LogFormat.Json,
             var other => throw new StartupException($"'{other}' is no value for {NodeKeys.LogFormat}: it takes text or json."),
         };
-        var loggers = SettingDefinition.SplitList(own.GetValueOrDefault(NodeKeys.Loggers, "")).Select(LoggerOf);
+        var loggers = SettingDefinition.SplitList(own.GetValueOrDefault(NodeKeys.Loggers, "")).Select(ParseLoggerLevel);
         return new LoggingSettings(level, format, [.. loggers]);
     }
 
@@ -33,7 +33,7 @@ internal sealed record LoggingSettings(LogLevel Level, LogFormat Format, IReadOn
     }
 
     /// <summary>Takes Kafka's names and those of .NET. Another name is only a warning, because released versions start with it.</summary>
-    private static LogLevel LevelOf(string name, Action<string> warn)
+    private static LogLevel ParseLevel(string name, Action<string> warn)
     {
         if (FindKafkaLevel(name) is { } kafkaLevel)
         {
@@ -47,13 +47,13 @@ internal sealed record LoggingSettings(LogLevel Level, LogFormat Format, IReadOn
 
         if (name.Length > 0)
         {
-            warn($"'{name}' is no value for {NodeKeys.LogLevel}: it takes {string.Join(", ", Names).ToLowerInvariant()}.");
+            warn($"'{name}' is no value for {NodeKeys.LogLevel}: it takes {string.Join(", ", LevelNames).ToLowerInvariant()}.");
         }
 
         return LogLevel.Information;
     }
 
-    private static (string Logger, LogLevel Level) LoggerOf(string entry)
+    private static (string Logger, LogLevel Level) ParseLoggerLevel(string entry)
     {
         var parts = entry.Split('=', StringSplitOptions.TrimEntries);
         if (parts is [var logger, var levelName] && logger.Length > 0 && FindKafkaLevel(levelName) is { } level)
@@ -61,12 +61,12 @@ internal sealed record LoggingSettings(LogLevel Level, LogFormat Format, IReadOn
             return (logger, level);
         }
 
-        throw new StartupException($"'{entry}' is no value for {NodeKeys.Loggers}: it takes LOGGER=LEVEL, with {string.Join(", ", Names)}.");
+        throw new StartupException($"'{entry}' is no value for {NodeKeys.Loggers}: it takes LOGGER=LEVEL, with {string.Join(", ", LevelNames)}.");
     }
 
     private static LogLevel? FindKafkaLevel(string name)
     {
-        var index = Array.IndexOf(Names, name.ToUpperInvariant());
+        var index = Array.IndexOf(LevelNames, name.ToUpperInvariant());
         return index >= 0 ? (LogLevel)index : null;
     }
 }

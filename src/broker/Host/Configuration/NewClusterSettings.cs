@@ -14,14 +14,14 @@ public sealed record NewClusterSettings(string? Id, IReadOnlyDictionary<string, 
     {
         string? FindSetting(string key) => own.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;
 
-        var clusterId = FindSetting(NodeKeys.ClusterId) is { } id ? CheckId(id) : null;
-        var features = FeaturesOf(FindSetting(NodeKeys.ReleaseVersion), FindSetting(NodeKeys.Features));
-        var initialUser = FindSetting(NodeKeys.AddScram) is { } user ? UserOf(user) : null;
+        var clusterId = FindSetting(NodeKeys.ClusterId) is { } id ? ValidateClusterId(id) : null;
+        var features = ChooseFeatureLevels(FindSetting(NodeKeys.ReleaseVersion), FindSetting(NodeKeys.Features));
+        var initialUser = FindSetting(NodeKeys.AddScram) is { } user ? ParseInitialUser(user) : null;
         return new NewClusterSettings(clusterId, features, initialUser);
     }
 
     /// <summary>Takes more than Kafka's UUIDs, as Kafka does, but nothing that needs escaping in files and in the paths of the REST proxy.</summary>
-    private static string CheckId(string id)
+    private static string ValidateClusterId(string id)
     {
         if (id.Length > 255 || !id.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '='))
         {
@@ -31,7 +31,7 @@ public sealed record NewClusterSettings(string? Id, IReadOnlyDictionary<string, 
         return id;
     }
 
-    private static IReadOnlyDictionary<string, short>? FeaturesOf(string? release, string? features)
+    private static IReadOnlyDictionary<string, short>? ChooseFeatureLevels(string? release, string? features)
     {
         if (release is null && features is null)
         {
@@ -48,7 +48,7 @@ public sealed record NewClusterSettings(string? Id, IReadOnlyDictionary<string, 
         }
     }
 
-    private static InitialUser UserOf(string text)
+    private static InitialUser ParseInitialUser(string text)
     {
         try
         {

@@ -23,9 +23,9 @@ public sealed record NodeConfiguration
         given.HasBroker = hasBroker;
         Modules = modules;
         Corrections = KafkaSettings.Check(given);
-        NodeId = KafkaSettings.NodeIdOf(given);
+        NodeId = KafkaSettings.ReadNodeId(given);
         DataDirectory = given.DataDirectory;
-        Join = hasBroker ? KafkaSettings.JoinOf(given) : [];
+        Join = hasBroker ? KafkaSettings.ReadJoinAddresses(given) : [];
         Listeners = hasBroker ? Listener.Parse(settings.GetValueOrDefault(NodeKeys.Listen), given.Kafka) : [];
         ClusterListen = HostPort.Parse(settings.GetValueOrDefault(NodeKeys.ClusterListen, "127.0.0.1:4053"), NodeKeys.ClusterListen);
         if (settings.TryGetValue(NodeKeys.QuorumListen, out var quorum))
@@ -36,7 +36,7 @@ public sealed record NodeConfiguration
         MetricsListen = ServiceAddress.Parse(settings.GetValueOrDefault(NodeKeys.MetricsListen), NodeKeys.MetricsListen);
         ClusterTls = settings.Flag(NodeKeys.ClusterTls, false);
         AllowOpenListeners = settings.Flag(NodeKeys.AllowOpenListeners, true);
-        Tier = KafkaSettings.TierOf(given);
+        Tier = KafkaSettings.ReadTier(given);
         Audit = AuditSettings.Read(settings);
         Kafka = KafkaSettings.Complete(given, NodeId, Audit);
         Akka = given.Akka;

@@ -21,7 +21,7 @@ internal sealed class ProvidedSettings
         var provided = new ProvidedSettings();
         if (kafka.ContainsKey(SecretProviders.Setting))
         {
-            provided.Resolve(kafka, own, environment);
+            provided.ResolveReferences(kafka, own, environment);
         }
 
         return provided;
@@ -30,7 +30,7 @@ internal sealed class ProvidedSettings
     /// <summary>The message without the provided values.</summary>
     public string Hide(string message) => _redactor.HideKnown(message);
 
-    private void Resolve(Dictionary<string, string> kafka, Dictionary<string, string> own, IEnumerable<KeyValuePair<string, string>> environment)
+    private void ResolveReferences(Dictionary<string, string> kafka, Dictionary<string, string> own, IEnumerable<KeyValuePair<string, string>> environment)
     {
         var currentKey = SecretProviders.Setting;
         try

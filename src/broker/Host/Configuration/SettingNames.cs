@@ -25,7 +25,7 @@ internal sealed class SettingNames(IReadOnlyList<NodeModule> modules)
     public IEnumerable<string> OfKafka => SettingTable.Broker.All.Select(setting => setting.Name)
         .Concat(_aliases.Where(alias => alias.Value == $"kafka.{alias.Key}").Select(alias => alias.Key));
 
-    public static string VariableOf(string ownKey) => ownKey.Replace('.', '_').Replace('-', '_').ToUpperInvariant();
+    public static string ToVariableName(string ownKey) => ownKey.Replace('.', '_').Replace('-', '_').ToUpperInvariant();
 
     public string DescribeUnknown(string key) => SettingTable.Broker.DescribeUnknown(key, _keys.Concat(_aliases.Keys));
 
@@ -34,13 +34,13 @@ internal sealed class SettingNames(IReadOnlyList<NodeModule> modules)
         key.StartsWith(OwnPrefix, StringComparison.Ordinal)
         || key.StartsWith("akka.", StringComparison.Ordinal)
         || _aliases.ContainsKey(key)
-        || SectionOf(key) is not null;
+        || FindSection(key) is not null;
 
-    public SettingSection? SectionOf(string key) => Sections.FirstOrDefault(section => key.StartsWith(section.Prefix, StringComparison.Ordinal));
+    public SettingSection? FindSection(string key) => Sections.FirstOrDefault(section => key.StartsWith(section.Prefix, StringComparison.Ordinal));
 
     /// <returns>The name in <see cref="GivenSettings.Own"/>; null for a key that belongs elsewhere.</returns>
     /// <exception cref="StartupException">The key begins with <c>milena.</c> and is unknown.</exception>
-    public string? OwnKeyOf(string key)
+    public string? FindOwnKey(string key)
     {
         if (!key.StartsWith(OwnPrefix, StringComparison.Ordinal))
         {
@@ -57,20 +57,20 @@ internal sealed class SettingNames(IReadOnlyList<NodeModule> modules)
 
     /// <summary><c>MILENA_REGISTRY_LISTEN</c> is <c>milena.registry.listen</c>.</summary>
     /// <returns>The name in <see cref="GivenSettings.Own"/>; null if the variable names no such setting.</returns>
-    public string? OwnKeyOfVariable(string variable)
+    public string? FindOwnKeyForVariable(string variable)
     {
         if (variable.StartsWith("MILENA_", StringComparison.Ordinal))
         {
-            if (_keys.Find(key => VariableOf(key) == variable) is { } knownKey)
+            if (_keys.Find(key => ToVariableName(key) == variable) is { } knownKey)
             {
                 return knownKey;
             }
 
             var isClientSetting = variable.StartsWith(NodeKeys.Client.VariablePrefix, StringComparison.Ordinal);
-            return isClientSetting ? NameOf(variable) : null;
+            return isClientSetting ? ToSettingName(variable) : null;
         }
 
-        if (KafkaSettingOf(variable) is not { } name || !_aliases.TryGetValue(name, out var aliasedKey))
+        if (ToKafkaSettingName(variable) is not { } name || !_aliases.TryGetValue(name, out var aliasedKey))
         {
             return null;
         }
@@ -79,11 +79,11 @@ internal sealed class SettingNames(IReadOnlyList<NodeModule> modules)
     }
 
     /// <summary>As in Kafka's image, <c>KAFKA_LOG_RETENTION_MS</c> is <c>log.retention.ms</c>.</summary>
-    public static string? KafkaSettingOf(string variable) =>
-        variable.StartsWith("KAFKA_", StringComparison.Ordinal) ? NameOf(variable["KAFKA_".Length..]) : null;
+    public static string? ToKafkaSettingName(string variable) =>
+        variable.StartsWith("KAFKA_", StringComparison.Ordinal) ? ToSettingName(variable["KAFKA_".Length..]) : null;
 
     /// <summary>One underscore is a dot, two are an underscore, and three are a dash.</summary>
-    public static string NameOf(string variable)
+    public static string ToSettingName(string variable)
     {
         const string UnderscorePlaceholder = "\u0001";
         return variable.ToLowerInvariant()

@@ -20,8 +20,8 @@ internal static class TierSettings
     private const string SasToken = "milena.tier.azblob.sas.token";
     private const string KeyPath = "milena.tier.gcs.credentials.path";
 
-    private const string AmazonsCredentials = $"set {KeyId} and {Secret}, or the variables that Amazon's tools read";
-    private const string GooglesCredentials = $"set {KeyPath}, or the variable GOOGLE_APPLICATION_CREDENTIALS";
+    private const string S3CredentialsHint = $"set {KeyId} and {Secret}, or the variables that Amazon's tools read";
+    private const string GcsCredentialsHint = $"set {KeyPath}, or the variable GOOGLE_APPLICATION_CREDENTIALS";
 
     /// <summary>The settings for buckets.</summary>
     public static IReadOnlyList<string> Keys { get; } = [StoreUrl, Region, PathStyle, KeyId, Secret, Account, AccountKey, SasToken, KeyPath];
@@ -32,7 +32,7 @@ internal static class TierSettings
     /// <exception cref="StartupException">The settings name no usable store. The message contains no credentials.</exception>
     public static TierChoice? Read(IReadOnlyDictionary<string, string> own)
     {
-        if (Given(own, NodeKeys.TierUrl) is not { } url)
+        if (FindSetting(own, NodeKeys.TierUrl) is not { } url)
         {
             return null;
         }
@@ -54,7 +54,7 @@ internal static class TierSettings
             throw CreateInvalidUrlError(url);
         }
 
-        var server = StoreUrlOf(Given(own, StoreUrl));
+        var server = ValidateStoreUrl(FindSetting(own, StoreUrl));
         var openBucket = address.Scheme switch
         {
             BucketAddress.Azure => ReadAzure(address, server, own),
@@ -65,7 +65,7 @@ internal static class TierSettings
         if (location is null && address.Scheme == BucketAddress.Azure)
         {
             // The name of a container is unique only within its account.
-            location = Given(own, Account);
+            location = FindSetting(own, Account);
         }
 
         var place = location is null ? $"{address}" : $"{address} at {location}";
@@ -85,8 +85,8 @@ internal static class TierSettings
         var hint = scheme switch
         {
             BucketAddress.Azure => AzureNames.Credentials,
-            BucketAddress.Gcs => GooglesCredentials,
-            _ => AmazonsCredentials,
+            BucketAddress.Gcs => GcsCredentialsHint,
+            _ => S3CredentialsHint,
         };
         return new StartupException($"{NodeKeys.TierUrl} takes no credentials: {hint}.");
     }
@@ -98,10 +98,10 @@ internal static class TierSettings
             Bucket = address.Bucket,
             Prefix = address.Prefix,
             Url = server,
-            Region = Given(own, Region) ?? Variable("AWS_REGION") ?? Variable("AWS_DEFAULT_REGION"),
+            Region = FindSetting(own, Region) ?? FindVariable("AWS_REGION") ?? FindVariable("AWS_DEFAULT_REGION"),
             PathStyle = ReadPathStyle(own),
-            KeyId = Given(own, KeyId),
-            Secret = Given(own, Secret),
+            KeyId = FindSetting(own, KeyId),
+            Secret = FindSetting(own, Secret),
         };
         var hasKeyId = settings.KeyId is not null;
         var hasSecret = settings.Secret is not null;
@@ -110,12 +110,12 @@ internal static class TierSettings
             throw new StartupException($"{KeyId} and {Secret} need each other: one of them is not set.");
         }
 
-        return () => new S3Bucket(settings, new S3SettingNames(NodeKeys.TierUrl, StoreUrl, Region, AmazonsCredentials));
+        return () => new S3Bucket(settings, new S3SettingNames(NodeKeys.TierUrl, StoreUrl, Region, S3CredentialsHint));
     }
 
     private static bool ReadPathStyle(IReadOnlyDictionary<string, string> own)
     {
-        if (Given(own, PathStyle) is not { } text)
+        if (FindSetting(own, PathStyle) is not { } text)
         {
             return true;
         }
@@ -135,9 +135,9 @@ internal static class TierSettings
             Bucket = address.Bucket,
             Prefix = address.Prefix,
             Url = server,
-            Account = Given(own, Account),
-            Key = Given(own, AccountKey),
-            SasToken = Given(own, SasToken),
+            Account = FindSetting(own, Account),
+            Key = FindSetting(own, AccountKey),
+            SasToken = FindSetting(own, SasToken),
         };
         if (settings.FindProblem(AzureNames) is { } problem)
         {
@@ -149,11 +149,11 @@ internal static class TierSettings
 
     private static Func<Bucket> ReadGcs(BucketAddress address, string? server, IReadOnlyDictionary<string, string> own)
     {
-        var settings = new GcsSettings { Bucket = address.Bucket, Prefix = address.Prefix, Url = server, KeyPath = Given(own, KeyPath) };
-        return () => new GcsBucket(settings, new GcsSettingNames(NodeKeys.TierUrl, GooglesCredentials));
+        var settings = new GcsSettings { Bucket = address.Bucket, Prefix = address.Prefix, Url = server, KeyPath = FindSetting(own, KeyPath) };
+        return () => new GcsBucket(settings, new GcsSettingNames(NodeKeys.TierUrl, GcsCredentialsHint));
     }
 
-    private static string? StoreUrlOf(string? url)
+    private static string? ValidateStoreUrl(string? url)
     {
         if (url is null)
         {
@@ -170,8 +170,8 @@ internal static class TierSettings
         return url;
     }
 
-    private static string? Given(IReadOnlyDictionary<string, string> own, string key) =>
+    private static string? FindSetting(IReadOnlyDictionary<string, string> own, string key) =>
         own.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;
 
-    private static string? Variable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+    private static string? FindVariable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
 }

@@ -8,7 +8,7 @@ namespace Milena.Host.Configuration;
 internal static partial class UnknownVariables
 {
     /// <summary>Commands, builds and compose files read these.</summary>
-    private static readonly string[] OfOtherPrograms =
+    private static readonly string[] VariablesOfOtherPrograms =
         ["MILENA_SERVER", "MILENA_SCHEMA_REGISTRY", "MILENA_REGISTRY_LOGIN", "MILENA_REGISTRY_TOKEN", "MILENA_IMAGE"];
 
     /// <summary>Whether Kubernetes has set a variable for a service, whose name may be <c>milena</c>, <c>kafka</c> or <c>connect</c>.</summary>
@@ -24,15 +24,15 @@ internal static partial class UnknownVariables
     {
         if (variable.StartsWith("MILENA_", StringComparison.OrdinalIgnoreCase))
         {
-            if (OfOtherPrograms.Contains(variable))
+            if (VariablesOfOtherPrograms.Contains(variable))
             {
                 return null;
             }
 
-            return Describe(variable, FindNearest(variable["MILENA_".Length..], names));
+            return FormatWarning(variable, FindNearestVariable(variable["MILENA_".Length..], names));
         }
 
-        if (SettingNames.KafkaSettingOf(variable) is not { } key)
+        if (SettingNames.ToKafkaSettingName(variable) is not { } key)
         {
             return null;
         }
@@ -44,25 +44,25 @@ internal static partial class UnknownVariables
             return null;
         }
 
-        return Describe(variable, VariableOfKafka(nearest));
+        return FormatWarning(variable, ToKafkaVariableName(nearest));
     }
 
     /// <summary>Kafka's settings count too, because their prefix is easily mistaken.</summary>
-    private static string? FindNearest(string name, SettingNames names)
+    private static string? FindNearestVariable(string name, SettingNames names)
     {
-        var variables = names.OfKafka.ToDictionary(key => key, VariableOfKafka);
+        var variables = names.OfKafka.ToDictionary(key => key, ToKafkaVariableName);
         foreach (var key in names.Keys)
         {
-            variables[key["milena.".Length..]] = SettingNames.VariableOf(key);
+            variables[key["milena.".Length..]] = SettingNames.ToVariableName(key);
         }
 
         return Spelling.Nearest(name, variables.Keys) is { } nearest ? variables[nearest] : null;
     }
 
-    private static string VariableOfKafka(string key) => "KAFKA_" + key
+    private static string ToKafkaVariableName(string key) => "KAFKA_" + key
         .Replace("_", "__", StringComparison.Ordinal).Replace("-", "___", StringComparison.Ordinal).Replace('.', '_').ToUpperInvariant();
 
-    private static string Describe(string variable, string? nearest) => KnownKeys.Describe(variable, nearest, "variable");
+    private static string FormatWarning(string variable, string? nearest) => KnownKeys.Describe(variable, nearest, "variable");
 
     [GeneratedRegex(@"_(SERVICE_(HOST|PORT(_\w+)?)|PORT_\d+_(TCP|UDP|SCTP)(_\w+)?)$")]
     private static partial Regex ServiceLink();

@@ -58,11 +58,11 @@ public sealed class DataDirectories : IDisposable
 
     /// <summary>Where the metadata log of a node with this configuration lies.</summary>
     public static string MetadataPathOf(NodeConfiguration configuration) =>
-        FullPathOf(configuration.Kafka.Find("metadata.log.dir") ?? PathsOf(configuration)[0]);
+        NormalizePath(configuration.Kafka.Find("metadata.log.dir") ?? GetLogPaths(configuration)[0]);
 
     /// <summary>The log directories, and the directory of the metadata log.</summary>
     internal static List<string> AllPathsOf(NodeConfiguration configuration) =>
-        [.. PathsOf(configuration).Append(MetadataPathOf(configuration)).Distinct()];
+        [.. GetLogPaths(configuration).Append(MetadataPathOf(configuration)).Distinct()];
 
     /// <summary>The error for an unusable metadata directory, without which the node cannot run.</summary>
     public static StartupException Unusable(NodeConfiguration configuration, Exception error)
@@ -81,12 +81,12 @@ public sealed class DataDirectories : IDisposable
     /// </exception>
     public static string? CheckClusterId(NodeConfiguration configuration, IDisk disk)
     {
-        var paths = PathsOf(configuration);
+        var paths = GetLogPaths(configuration);
         var metadataPath = MetadataPathOf(configuration);
         var clusterId = FindOwner(configuration, disk)?.ClusterId;
         if (configuration.Join.Count == 0 && clusterId is not null)
         {
-            CheckMetadataIsThere(paths, metadataPath, disk);
+            VerifyMetadataLogLocation(paths, metadataPath, disk);
         }
 
         return clusterId;
@@ -114,14 +114,14 @@ public sealed class DataDirectories : IDisposable
         {
             var metadataPath = MetadataPathOf(configuration);
             var problems = new List<string?>();
-            foreach (var path in PathsOf(configuration))
+            foreach (var path in GetLogPaths(configuration))
             {
-                problems.Add(Add(logs, path, clusterId, configuration.NodeId, environment));
+                problems.Add(OpenLogDirectory(logs, path, clusterId, configuration.NodeId, environment));
             }
 
             if (logs.All.IsEmpty)
             {
-                throw Rejection(problems[0]!, logs.Failures.First().Value);
+                throw CreateOpenError(problems[0]!, logs.Failures.First().Value);
             }
 
             var shared = logs.All.FirstOrDefault(directory => directory.FullPath == metadataPath);
@@ -130,7 +130,7 @@ public sealed class DataDirectories : IDisposable
                 return new DataDirectories(logs, shared, ownsMetadata: false, environment);
             }
 
-            var metadata = Take(metadataPath, clusterId, configuration.NodeId, environment);
+            var metadata = OpenMetadataDirectory(metadataPath, clusterId, configuration.NodeId, environment);
             return new DataDirectories(logs, metadata, ownsMetadata: true, environment);
         }
         catch
@@ -168,18 +168,18 @@ public sealed class DataDirectories : IDisposable
         }
     }
 
-    private static LogDirectory Take(string path, string clusterId, int nodeId, LogEnvironment environment)
+    private static LogDirectory OpenMetadataDirectory(string path, string clusterId, int nodeId, LogEnvironment environment)
     {
         if (!LogDirectory.TryOpen(path, clusterId, nodeId, environment, out var directory, out var problem))
         {
-            throw Rejection(problem);
+            throw CreateOpenError(problem);
         }
 
         return directory!;
     }
 
     /// <returns>What is wrong with the disk of a directory that is left out; null where nothing is.</returns>
-    private static string? Add(LogDirectories logs, string path, string clusterId, int nodeId, LogEnvironment environment)
+    private static string? OpenLogDirectory(LogDirectories logs, string path, string clusterId, int nodeId, LogEnvironment environment)
     {
         if (LogDirectory.TryOpen(path, clusterId, nodeId, environment, out var directory, out var problem))
         {
@@ -189,24 +189,24 @@ public sealed class DataDirectories : IDisposable
 
         if (!logs.IsOffline(path))
         {
-            throw Rejection(problem);
+            throw CreateOpenError(problem);
         }
 
         return problem;
     }
 
-    private static StartupException Rejection(string problem, Exception? cause = null) =>
+    private static StartupException CreateOpenError(string problem, Exception? cause = null) =>
         new($"{problem} Give this node a directory of its own with --data.", cause);
 
-    private static List<string> PathsOf(NodeConfiguration configuration) =>
+    private static List<string> GetLogPaths(NodeConfiguration configuration) =>
         [.. configuration.DataDirectory.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
-            .Select(FullPathOf)
+            .Select(NormalizePath)
             .Distinct()];
 
     /// <summary>The full path without a trailing slash, because a log's directory is found by comparing paths.</summary>
-    private static string FullPathOf(string path) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+    private static string NormalizePath(string path) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
 
-    private static void CheckMetadataIsThere(List<string> paths, string metadataPath, IDisk disk)
+    private static void VerifyMetadataLogLocation(List<string> paths, string metadataPath, IDisk disk)
     {
         if (disk.FolderExists(Path.Combine(metadataPath, MetadataFolder)))
         {
@@ -233,7 +233,7 @@ public sealed class DataDirectories : IDisposable
         disk.FolderExists(path) && disk.Folders(path).Any(folder => LogFiles.TryParseFolder(Path.GetFileName(folder), out _, out _));
 
     /// <summary>Returns null if the disk fails. Whether the node can run without the directory is decided when it is opened.</summary>
-    private static MetaProperties? TryRead(IDisk disk, string path, out string problem)
+    private static MetaProperties? TryReadMetaProperties(IDisk disk, string path, out string problem)
     {
         try
         {
@@ -252,7 +252,7 @@ public sealed class DataDirectories : IDisposable
     {
         foreach (var path in AllPathsOf(configuration))
         {
-            var identity = TryRead(disk, path, out var problem);
+            var identity = TryReadMetaProperties(disk, path, out var problem);
             if (problem.Length > 0)
             {
                 throw new StartupException(problem);

@@ -11,7 +11,7 @@ namespace Milena.Host.Health;
 /// <summary>Serves the requests of <see cref="HealthEndpoints"/>.</summary>
 internal sealed class HealthPaths
 {
-    private static readonly string[] Starting = ["It starts"];
+    private static readonly string[] StartingReasons = ["It starts"];
 
     /// <summary>How long a probe waits for a new result before it gets the last one. Kubernetes gives a probe one second.</summary>
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromMilliseconds(300);
@@ -41,40 +41,40 @@ internal sealed class HealthPaths
         var request = context.Request;
         return (request.Path.Value?.TrimEnd('/'), request.Method) switch
         {
-            ("/health/live", "GET") => WriteAsync(context, isUp: true, []),
-            ("/health/startup", "GET") when _node is null => WriteAsync(context, isUp: false, Starting),
-            ("/health/startup", "GET") => WriteAsync(context, isUp: true, []),
-            ("/health/ready", "GET") => ReadyAsync(context),
-            ("/health/safe-to-restart", "GET") => SafeToRestartAsync(context),
-            ("/metrics", "GET") => MetricsAsync(context),
-            ("/decommission" or "/drain", _) when _node is { Broker: null } => EndAsync(context, StatusCodes.Status404NotFound),
-            ("/decommission", "GET") => DecommissionAsync(context),
-            ("/drain", "GET") => DrainedAsync(context, StatusCodes.Status200OK),
-            ("/drain", "POST") => ChangeAsync(context, broker => broker.Drain()),
-            ("/drain", "DELETE") => ChangeAsync(context, broker => broker.Return()),
-            ({ } path, _) when All.Contains(path) => EndAsync(context, StatusCodes.Status405MethodNotAllowed),
-            _ => EndAsync(context, StatusCodes.Status404NotFound),
+            ("/health/live", "GET") => WriteProbeResultAsync(context, isUp: true, []),
+            ("/health/startup", "GET") when _node is null => WriteProbeResultAsync(context, isUp: false, StartingReasons),
+            ("/health/startup", "GET") => WriteProbeResultAsync(context, isUp: true, []),
+            ("/health/ready", "GET") => WriteReadinessAsync(context),
+            ("/health/safe-to-restart", "GET") => WriteRestartSafetyAsync(context),
+            ("/metrics", "GET") => WriteMetricsAsync(context),
+            ("/decommission" or "/drain", _) when _node is { Broker: null } => WriteEmptyResponseAsync(context, StatusCodes.Status404NotFound),
+            ("/decommission", "GET") => WriteDecommissionProgressAsync(context),
+            ("/drain", "GET") => WriteDrainStateAsync(context, StatusCodes.Status200OK),
+            ("/drain", "POST") => ChangeDrainStateAsync(context, broker => broker.Drain()),
+            ("/drain", "DELETE") => ChangeDrainStateAsync(context, broker => broker.Return()),
+            ({ } path, _) when All.Contains(path) => WriteEmptyResponseAsync(context, StatusCodes.Status405MethodNotAllowed),
+            _ => WriteEmptyResponseAsync(context, StatusCodes.Status404NotFound),
         };
     }
 
     /// <summary>The cluster's alerts do not make a node unready: clients would be sent away from all nodes at once.</summary>
-    private async Task ReadyAsync(HttpContext context)
+    private async Task WriteReadinessAsync(HttpContext context)
     {
         if (_node is not { } node)
         {
-            await WriteAsync(context, isUp: false, Starting);
+            await WriteProbeResultAsync(context, isUp: false, StartingReasons);
             return;
         }
 
         var warnings = await Task.WhenAll(node.Checks.Select(check => check.FindWarningsAsync(ProbeTimeout, context.RequestAborted)));
         var reasons = node.NotReady();
-        await WriteAsync(context, reasons.IsEmpty, reasons, [.. warnings.SelectMany(found => found)]);
+        await WriteProbeResultAsync(context, reasons.IsEmpty, reasons, [.. warnings.SelectMany(found => found)]);
     }
 
-    private Task SafeToRestartAsync(HttpContext context)
+    private Task WriteRestartSafetyAsync(HttpContext context)
     {
-        var safety = _node?.SafeToRestart() ?? new RestartSafety([.. Starting], 0);
-        return WriteAsync(context, ToStatusCode(safety.IsSafe), json =>
+        var safety = _node?.SafeToRestart() ?? new RestartSafety([.. StartingReasons], 0);
+        return WriteJsonAsync(context, ToStatusCode(safety.IsSafe), json =>
         {
             json.WriteBoolean("safe", safety.IsSafe);
             WriteReasons(json, safety.Reasons);
@@ -82,11 +82,11 @@ internal sealed class HealthPaths
         });
     }
 
-    private async Task MetricsAsync(HttpContext context)
+    private async Task WriteMetricsAsync(HttpContext context)
     {
         if (_metrics is not { } metrics)
         {
-            await WriteAsync(context, isUp: false, Starting);
+            await WriteProbeResultAsync(context, isUp: false, StartingReasons);
             return;
         }
 
@@ -96,14 +96,14 @@ internal sealed class HealthPaths
         await context.Response.Body.WriteAsync(page, context.RequestAborted);
     }
 
-    private Task DecommissionAsync(HttpContext context)
+    private Task WriteDecommissionProgressAsync(HttpContext context)
     {
         if (_node?.Broker is not { } broker)
         {
-            return WriteAsync(context, isUp: false, Starting);
+            return WriteProbeResultAsync(context, isUp: false, StartingReasons);
         }
 
-        return WriteAsync(context, StatusCodes.Status200OK, json =>
+        return WriteJsonAsync(context, StatusCodes.Status200OK, json =>
         {
             json.WriteStartArray("brokers");
             foreach (var progress in DecommissionProgress.Of(broker.Image()))
@@ -121,7 +121,7 @@ internal sealed class HealthPaths
         });
     }
 
-    private async Task ChangeAsync(HttpContext context, Func<BrokerHealth, Task<bool>> change)
+    private async Task ChangeDrainStateAsync(HttpContext context, Func<BrokerHealth, Task<bool>> change)
     {
         var isDone = false;
         if (_node?.Broker is { } broker)
@@ -129,23 +129,23 @@ internal sealed class HealthPaths
             isDone = await change(broker);
         }
 
-        await DrainedAsync(context, ToStatusCode(isDone));
+        await WriteDrainStateAsync(context, ToStatusCode(isDone));
     }
 
-    private Task DrainedAsync(HttpContext context, int status) =>
-        WriteAsync(context, status, json => json.WriteBoolean("drained", _node?.Broker?.IsDrained == true));
+    private Task WriteDrainStateAsync(HttpContext context, int status) =>
+        WriteJsonAsync(context, status, json => json.WriteBoolean("drained", _node?.Broker?.IsDrained == true));
 
     /// <param name="warnings">Left out where there are none.</param>
-    private static Task WriteAsync(
+    private static Task WriteProbeResultAsync(
         HttpContext context, bool isUp, IReadOnlyCollection<string> reasons, IReadOnlyCollection<string>? warnings = null)
     {
-        return WriteAsync(context, ToStatusCode(isUp), json =>
+        return WriteJsonAsync(context, ToStatusCode(isUp), json =>
         {
             json.WriteString("status", isUp ? "UP" : "DOWN");
             WriteReasons(json, reasons);
             if (warnings is { Count: > 0 })
             {
-                WriteTexts(json, "warnings", warnings);
+                WriteStringArray(json, "warnings", warnings);
             }
         });
     }
@@ -153,7 +153,7 @@ internal sealed class HealthPaths
     private static int ToStatusCode(bool isSuccess) =>
         isSuccess ? StatusCodes.Status200OK : StatusCodes.Status503ServiceUnavailable;
 
-    private static Task WriteAsync(HttpContext context, int status, Action<Utf8JsonWriter> write)
+    private static Task WriteJsonAsync(HttpContext context, int status, Action<Utf8JsonWriter> write)
     {
         var body = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(body))
@@ -166,9 +166,9 @@ internal sealed class HealthPaths
         return context.WriteAsync(body.WrittenMemory, status);
     }
 
-    private static void WriteReasons(Utf8JsonWriter json, IEnumerable<string> reasons) => WriteTexts(json, "reasons", reasons);
+    private static void WriteReasons(Utf8JsonWriter json, IEnumerable<string> reasons) => WriteStringArray(json, "reasons", reasons);
 
-    private static void WriteTexts(Utf8JsonWriter json, string name, IEnumerable<string> texts)
+    private static void WriteStringArray(Utf8JsonWriter json, string name, IEnumerable<string> texts)
     {
         json.WriteStartArray(name);
         foreach (var text in texts)
@@ -179,7 +179,7 @@ internal sealed class HealthPaths
         json.WriteEndArray();
     }
 
-    private static Task EndAsync(HttpContext context, int status)
+    private static Task WriteEmptyResponseAsync(HttpContext context, int status)
     {
         context.Response.StatusCode = status;
         context.Response.ContentLength = 0;

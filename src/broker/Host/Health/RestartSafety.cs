@@ -12,7 +12,7 @@ namespace Milena.Host.Health;
 /// </param>
 public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupted)
 {
-    private const int MaxNamed = 5;
+    private const int MaxPartitionsInMessage = 5;
 
     public bool IsSafe => Reasons.IsEmpty;
 
@@ -26,12 +26,12 @@ public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupt
         var (atRisk, interrupted) = CheckPartitions(image, brokerId, minInSync);
         if (atRisk.Count > 0)
         {
-            var names = string.Join(", ", atRisk.Take(MaxNamed));
-            var ellipsis = atRisk.Count > MaxNamed ? ", ..." : "";
+            var names = string.Join(", ", atRisk.Take(MaxPartitionsInMessage));
+            var ellipsis = atRisk.Count > MaxPartitionsInMessage ? ", ..." : "";
             reasons.Add($"{atRisk.Count} partitions would have too few replicas in sync: {names}{ellipsis}");
         }
 
-        var votersLeft = voters.Count(id => id != brokerId && IsIn(image, id) && replaced.All(voter => voter.Id != id));
+        var votersLeft = voters.Count(id => id != brokerId && IsActiveBroker(image, id) && replaced.All(voter => voter.Id != id));
         var lacksMajority = votersLeft <= voters.Count / 2;
         if (voters.Count > 1 && voters.Contains(brokerId) && lacksMajority)
         {
@@ -63,7 +63,7 @@ public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupt
                 {
                     interrupted++;
                 }
-                else if (partition.Isr.Count(id => id != brokerId && IsIn(image, id)) < Math.Max(1, minIsr))
+                else if (partition.Isr.Count(id => id != brokerId && IsActiveBroker(image, id)) < Math.Max(1, minIsr))
                 {
                     atRisk.Add($"{topic.Name}-{index}");
                 }
@@ -77,6 +77,6 @@ public sealed record RestartSafety(ImmutableArray<string> Reasons, int Interrupt
         $"Node {voter.Id} has a new directory, and the vote is still its old one's: take it away with "
         + $"kafka-metadata-quorum remove-controller --controller-id {voter.Id} --controller-directory-id={Uuid.ToText(voter.DirectoryId)}";
 
-    private static bool IsIn(MetadataImage image, int brokerId) =>
+    private static bool IsActiveBroker(MetadataImage image, int brokerId) =>
         image.Brokers.TryGetValue(brokerId, out var broker) && !broker.Fenced && !broker.InControlledShutdown;
 }

@@ -8,7 +8,7 @@ namespace Milena.Host.Ldap;
 internal sealed partial record LdapAttribute(string Type, Regex? Pattern)
 {
     /// <summary>The names in these values. A value that does not match the pattern has none.</summary>
-    public IEnumerable<string> NamesIn(IEnumerable<string> values)
+    public IEnumerable<string> ExtractNames(IEnumerable<string> values)
     {
         if (Pattern is null)
         {
@@ -22,7 +22,7 @@ internal sealed partial record LdapAttribute(string Type, Regex? Pattern)
     }
 
     /// <summary>The filter for entries with exactly this value (RFC 4515). Every byte is escaped against injection.</summary>
-    public string FilterFor(string value)
+    public string CreateEqualityFilter(string value)
     {
         var escapedBytes = Encoding.UTF8.GetBytes(value).Select(octet => $@"\{Convert.ToHexString([octet])}");
         return $"({Type}={string.Concat(escapedBytes)})";

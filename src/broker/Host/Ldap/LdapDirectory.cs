@@ -10,14 +10,14 @@ namespace Milena.Host.Ldap;
 internal sealed partial class LdapDirectory : IPasswords
 {
     /// <summary>Each login that is under way has a thread. Further ones wait.</summary>
-    private const int MaxLogins = 16;
+    private const int MaxConcurrentLogins = 16;
 
     /// <summary>For a name and for a password, in characters.</summary>
-    private const int MaxLength = 1024;
+    private const int MaxCredentialLength = 1024;
 
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
 
-    private readonly Channel<bool> _logins = Channel.CreateBounded<bool>(MaxLogins);
+    private readonly Channel<bool> _loginSlots = Channel.CreateBounded<bool>(MaxConcurrentLogins);
     private readonly Lock _gate = new();
     private readonly LdapSettings _settings;
     private readonly TimeProvider _time;
@@ -55,14 +55,14 @@ internal sealed partial class LdapDirectory : IPasswords
 
         try
         {
-            await _logins.Writer.WriteAsync(true, cancellation);
+            await _loginSlots.Writer.WriteAsync(true, cancellation);
             try
             {
                 return await LdapSession.RunAsync(_settings, session => TryBindAsUser(session, user, password), cancellation);
             }
             finally
             {
-                _logins.Reader.TryRead(out _);
+                _loginSlots.Reader.TryRead(out _);
             }
         }
         catch (OperationCanceledException) when (cancellation.IsCancellationRequested)
@@ -75,7 +75,7 @@ internal sealed partial class LdapDirectory : IPasswords
             return false;
         }
 
-        static bool IsUsable(string text) => text.Length is > 0 and <= MaxLength && !text.Contains('\0', StringComparison.Ordinal);
+        static bool IsUsable(string text) => text.Length is > 0 and <= MaxCredentialLength && !text.Contains('\0', StringComparison.Ordinal);
     }
 
     private bool TryBindAsUser(LdapSession session, string user, string password)

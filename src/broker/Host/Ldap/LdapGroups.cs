@@ -13,11 +13,11 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(5);
 
-    private readonly TaskCompletionSource _tried = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _firstAttempt = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private CancellationTokenSource? _stopping;
-    private Task _reading = Task.CompletedTask;
-    private volatile Reading _last = new(null, null);
-    private string? _reported;
+    private Task _refreshLoop = Task.CompletedTask;
+    private volatile Reading _lastReading = new(null, null);
+    private string? _lastLoggedState;
 
     /// <param name="ByUser">Null while the groups are not known.</param>
     /// <param name="FailingSince">The timestamp of the first failure since the groups were read; null for none.</param>
@@ -41,8 +41,8 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
         var source = new CancellationTokenSource();
         _stopping = source;
         var token = source.Token;
-        _reading = SupervisedLoop.Restarts((error, _) => Fail(error.Message)).Start(() => KeepReadingAsync(token), token);
-        await _tried.Task.WaitAsync(StartTimeout, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        _refreshLoop = SupervisedLoop.Restarts((error, _) => RecordFailure(error.Message)).Start(() => RunRefreshLoopAsync(token), token);
+        await _firstAttempt.Task.WaitAsync(StartTimeout, time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     public async Task StopAsync()
@@ -53,7 +53,7 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
             await stopping.CancelAsync();
         }
 
-        await _reading;
+        await _refreshLoop;
     }
 
     /// <returns>Whether the groups are known.</returns>
@@ -66,18 +66,18 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
             if (byUser.Count == 0)
             {
                 // A directory shows nothing to a node that has lost its right to read. Believing that would lift all rules that deny groups.
-                _last = new Reading(null, null);
-                Fail($"the search finds {entries.Count} entries, and no member of a group in them");
+                _lastReading = new Reading(null, null);
+                RecordFailure($"the search finds {entries.Count} entries, and no member of a group in them");
                 return false;
             }
 
-            _last = new Reading(byUser, null);
+            _lastReading = new Reading(byUser, null);
             LogStateChange("", () => AreRead(log, byUser.Count));
             return true;
         }
         catch (IOException e)
         {
-            Fail(e.Message);
+            RecordFailure(e.Message);
             return false;
         }
     }
@@ -99,17 +99,17 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
     /// <returns>Null if the groups are unknown, or if refreshing them has failed for too long.</returns>
     private Dictionary<string, string[]>? FindValidGroups()
     {
-        var reading = _last;
+        var reading = _lastReading;
         var hasExpired = reading.FailingSince is { } since && time.GetElapsedTime(since) >= settings.RetryTimeout;
         return hasExpired ? null : reading.ByUser;
     }
 
-    private async Task KeepReadingAsync(CancellationToken stopping)
+    private async Task RunRefreshLoopAsync(CancellationToken stopping)
     {
         while (true)
         {
             var isRead = await ReadAsync(stopping);
-            _tried.TrySetResult();
+            _firstAttempt.TrySetResult();
             var delay = settings.RefreshInterval;
             if (!isRead && RetryInterval < delay)
             {
@@ -120,9 +120,9 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
         }
     }
 
-    private void Fail(string reason)
+    private void RecordFailure(string reason)
     {
-        _last = _last with { FailingSince = _last.FailingSince ?? time.GetTimestamp() };
+        _lastReading = _lastReading with { FailingSince = _lastReading.FailingSince ?? time.GetTimestamp() };
         var effect = "The groups from before count until ldap.retry.timeout.ms is over";
         if (FindValidGroups() is null)
         {
@@ -135,9 +135,9 @@ internal sealed partial class LdapGroups(LdapSettings settings, TimeProvider tim
     /// <summary>Logs a state only when it begins.</summary>
     private void LogStateChange(string state, Action write)
     {
-        if (_reported != state)
+        if (_lastLoggedState != state)
         {
-            _reported = state;
+            _lastLoggedState = state;
             write();
         }
     }

@@ -15,14 +15,14 @@ internal sealed class LdapSession
     private readonly LdapConnection _connection;
     private readonly LdapSettings _settings;
     private readonly LdapServer _server;
-    private readonly Action _responded;
+    private readonly Action _resetTimeout;
 
     private LdapSession(LdapConnection connection, LdapSettings settings, LdapServer server, Action resetTimeout)
     {
         _connection = connection;
         _settings = settings;
         _server = server;
-        _responded = resetTimeout;
+        _resetTimeout = resetTimeout;
     }
 
     /// <exception cref="StartupException">The system lacks the native library.</exception>
@@ -30,7 +30,7 @@ internal sealed class LdapSession
     {
         try
         {
-            Prepare(port: 1).Dispose();
+            CreateConnection(port: 1).Dispose();
         }
         catch (Exception e) when (e is DllNotFoundException or TypeInitializationException)
         {
@@ -49,7 +49,7 @@ internal sealed class LdapSession
         {
             try
             {
-                return await LdapRelay.RunAsync(server, settings, (port, resetTimeout) => Run(port, settings, server, resetTimeout, work), cancellation);
+                return await LdapRelay.RunAsync(server, settings, (port, resetTimeout) => BindAndRun(port, settings, server, resetTimeout, work), cancellation);
             }
             catch (IOException e)
             {
@@ -67,7 +67,7 @@ internal sealed class LdapSession
         try
         {
             _connection.Bind(new NetworkCredential(name, password));
-            _responded();
+            _resetTimeout();
             return true;
         }
         catch (LdapException e) when (e.ErrorCode == InvalidCredentials)
@@ -91,14 +91,14 @@ internal sealed class LdapSession
         do
         {
             var response = (SearchResponse)_connection.SendRequest(request);
-            _responded();
+            _resetTimeout();
             if (response.ResultCode != ResultCode.Success)
             {
                 throw new IOException($"the search in {request.DistinguishedName} ends with {response.ResultCode}");
             }
 
             entries.AddRange(response.Entries.Cast<SearchResultEntry>()
-                .Select(entry => new LdapEntry(entry.DistinguishedName, NamesOf(entry, search.Name), NamesOf(entry, search.Links))));
+                .Select(entry => new LdapEntry(entry.DistinguishedName, ReadNames(entry, search.Name), ReadNames(entry, search.Links))));
             page.Cookie = response.Controls.OfType<PageResultResponseControl>().FirstOrDefault()?.Cookie ?? [];
         }
         while (page.Cookie.Length > 0);
@@ -114,17 +114,17 @@ internal sealed class LdapSession
             return new SearchRequest(searchBase, $"(&{search.Filter})", scope, [search.Name.Type, search.Links.Type]);
         }
 
-        var filter = $"(&{search.Filter}{search.Name.FilterFor(name)})";
+        var filter = $"(&{search.Filter}{search.Name.CreateEqualityFilter(name)})";
         return new SearchRequest(searchBase, filter, scope, [search.Name.Type]);
     }
 
-    private static LdapConnection Prepare(int port) => new(new LdapDirectoryIdentifier(IPAddress.Loopback.ToString(), port));
+    private static LdapConnection CreateConnection(int port) => new(new LdapDirectoryIdentifier(IPAddress.Loopback.ToString(), port));
 
-    private static T Run<T>(int port, LdapSettings settings, LdapServer server, Action resetTimeout, Func<LdapSession, T> work)
+    private static T BindAndRun<T>(int port, LdapSettings settings, LdapServer server, Action resetTimeout, Func<LdapSession, T> work)
     {
         try
         {
-            using var connection = Prepare(port);
+            using var connection = CreateConnection(port);
             connection.AuthType = settings.User.Length > 0 ? AuthType.Basic : AuthType.Anonymous;
             connection.Timeout = settings.ReadTimeout * 2;
             connection.SessionOptions.ProtocolVersion = 3;
@@ -149,7 +149,7 @@ internal sealed class LdapSession
         }
     }
 
-    private static List<string> NamesOf(SearchResultEntry entry, LdapAttribute attribute)
+    private static List<string> ReadNames(SearchResultEntry entry, LdapAttribute attribute)
     {
         // Active Directory sends only the first 1,500 values, under such a name.
         if (entry.Attributes.AttributeNames.Cast<string>().Any(type => type.Contains(";range=", StringComparison.OrdinalIgnoreCase)))
@@ -158,6 +158,6 @@ internal sealed class LdapSession
         }
 
         var values = entry.Attributes[attribute.Type]?.GetValues(typeof(string)) ?? [];
-        return [.. attribute.NamesIn(values.Cast<string>())];
+        return [.. attribute.ExtractNames(values.Cast<string>())];
     }
 }

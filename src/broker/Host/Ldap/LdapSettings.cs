@@ -62,7 +62,7 @@ internal sealed record LdapSettings(IReadOnlyList<LdapServer> Servers, string Us
         var (user, password) = ReadCredentials(settings);
         var users = ReadUserSearch(settings);
         var groups = ReadGroupSearch(settings);
-        return new LdapSettings([.. addresses.Select(address => ServerOf(address, settings, time))], user, password, users, groups)
+        return new LdapSettings([.. addresses.Select(address => ParseServer(address, settings, time))], user, password, users, groups)
         {
             ReadsGroups = settings.GetBool("ldap.group.authorization.enable") && settings.GetString("authorizer.class.name").Trim().Length > 0,
             PageSize = settings.GetInt("ldap.search.page.size"),
@@ -130,9 +130,9 @@ internal sealed record LdapSettings(IReadOnlyList<LdapServer> Servers, string Us
     }
 
     private static LdapAttribute ReadAttribute(StaticSettings settings, string nameSetting, string patternSetting) =>
-        new(settings.GetString(nameSetting), PatternOf(patternSetting, settings.GetString(patternSetting)));
+        new(settings.GetString(nameSetting), ParsePattern(patternSetting, settings.GetString(patternSetting)));
 
-    private static LdapServer ServerOf(string address, StaticSettings settings, TimeProvider time)
+    private static LdapServer ParseServer(string address, StaticSettings settings, TimeProvider time)
     {
         if (!Uri.TryCreate(address, UriKind.Absolute, out var uri) || uri is not { Scheme: "ldap" or "ldaps", Host.Length: > 0 })
         {
@@ -160,7 +160,7 @@ internal sealed record LdapSettings(IReadOnlyList<LdapServer> Servers, string Us
     private static string? FindTlsSetting(StaticSettings settings, string name) =>
         TlsSettings.Contains(name) ? settings.Find(name) : null;
 
-    private static Regex? PatternOf(string name, string text)
+    private static Regex? ParsePattern(string name, string text)
     {
         if (text.Length == 0)
         {

@@ -28,15 +28,15 @@ internal static class AdvertisedAddress
         }
 
         var address = listener.AdvertisedWith(port);
-        var ipAddresses = await ResolveAsync(address);
-        var reason = await WhyNotReachedAsync(address, ipAddresses, time);
+        var ipAddresses = await ResolveHostAsync(address);
+        var reason = await FindConnectErrorAsync(address, ipAddresses, time);
         if (reason is not null)
         {
             NodeLog.AdvertisedInVain(logger, address.ToString(), reason);
         }
     }
 
-    private static async Task<IPAddress[]> ResolveAsync(HostPort address)
+    private static async Task<IPAddress[]> ResolveHostAsync(HostPort address)
     {
         try
         {
@@ -50,7 +50,7 @@ internal static class AdvertisedAddress
         }
     }
 
-    private static async Task<string?> WhyNotReachedAsync(HostPort address, IPAddress[] addresses, TimeProvider time)
+    private static async Task<string?> FindConnectErrorAsync(HostPort address, IPAddress[] addresses, TimeProvider time)
     {
         using var timeout = new CancellationTokenSource(Timeout, time);
         using var client = new TcpClient();

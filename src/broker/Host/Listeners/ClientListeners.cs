@@ -38,16 +38,16 @@ internal sealed class ClientListeners : IAsyncDisposable
     private readonly ByteBudget _budget;
     private readonly DiskThreads _disk = new("milena.fetches", max: 8);
     private readonly ListenerSecurity _security;
-    private readonly DesiredListeners _wanted;
-    private readonly Lock _ending = new();
+    private readonly DesiredListeners _desired;
+    private readonly Lock _closeGate = new();
     private readonly CancellationTokenSource _stopping = new();
     private readonly Channel<bool> _changes = Channel.CreateBounded<bool>(
         new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
 
-    /// <summary>Changed by one task at a time: the start, then <see cref="_following"/>, then the end.</summary>
+    /// <summary>Changed by one task at a time: the start, then <see cref="_reconcileLoop"/>, then the end.</summary>
     private volatile ImmutableList<Running> _running = [];
-    private Task _following = Task.CompletedTask;
-    private Task? _hangingUp;
+    private Task _reconcileLoop = Task.CompletedTask;
+    private Task? _closing;
 
     private ClientListeners(
         NodeConfiguration configuration, IRequestDispatcher dispatcher, ConfigResolver configs, MetadataStore metadata, ClientQuotas quotas,
@@ -61,11 +61,11 @@ internal sealed class ClientListeners : IAsyncDisposable
         _time = time;
         _logs = logs;
         _log = logs.CreateLogger(NodeLog.Category);
-        _settings = SettingsOf(configuration, audit);
+        _settings = CreateNetworkSettings(configuration, audit);
         _quota = new ConnectionQuota(time, quotas.TryConnect);
         _budget = new ByteBudget(_settings.MaxInFlightBytes);
         _security = CreateSecurity(_log);
-        _wanted = new DesiredListeners(configuration);
+        _desired = new DesiredListeners(configuration);
         Gateway = new GatewayServices(
             dispatcher, BrokerEndPoint.ClusterListener, _settings, _budget, _disk.RunAsync, time, logs.CreateLogger("Milena.Remoting.Server"))
         {
@@ -77,7 +77,7 @@ internal sealed class ClientListeners : IAsyncDisposable
     private sealed record Running(Listener Listener, int Port, KafkaListener Socket)
     {
         /// <summary>Whether the socket can stay for that listener: only the advertised address may differ.</summary>
-        public bool Serves(Listener wanted) => wanted with { Advertised = Listener.Advertised } == Listener;
+        public bool CanServe(Listener wanted) => wanted with { Advertised = Listener.Advertised } == Listener;
 
         public BrokerEndPoint ToAdvertisedEndPoint() =>
             new(Listener.Name, Listener.Advertised.Host, Listener.AdvertisedWith(Port).Port, Listener.SecurityProtocol);
@@ -125,18 +125,18 @@ internal sealed class ClientListeners : IAsyncDisposable
     public async Task OpenAsync(Action<IReadOnlyList<BrokerEndPoint>> advertise)
     {
         // First the settings, because a listener that the operator has removed must not accept one client. The loop logs what fails here.
-        await FollowAsync();
+        await ReconcileListenersAsync();
         _running.ForEach(running => running.Socket.Open());
         InProcess!.Open();
         IsOpen = true;
         _changes.Writer.TryWrite(true);
-        _following = SupervisedLoop.Restarts(ScheduleRetry).WithBackoff(MinBackoff, MaxBackoff, _time).Start(RunReconcileLoopAsync, _stopping.Token);
+        _reconcileLoop = SupervisedLoop.Restarts(ScheduleRetry).WithBackoff(MinBackoff, MaxBackoff, _time).Start(RunReconcileLoopAsync, _stopping.Token);
 
         async Task RunReconcileLoopAsync()
         {
             await foreach (var _ in _changes.Reader.ReadAllAsync(_stopping.Token))
             {
-                var failure = await FollowAsync();
+                var failure = await ReconcileListenersAsync();
                 advertise([.. _running.Select(running => running.ToAdvertisedEndPoint())]);
                 if (failure is not null)
                 {
@@ -158,29 +158,29 @@ internal sealed class ClientListeners : IAsyncDisposable
     {
         try
         {
-            var desired = _wanted.In(image);
+            var desired = _desired.ReadFrom(image);
             var running = _running;
-            var fixedListener = _wanted.Fixed;
+            var fixedListener = _desired.Fixed;
             if (!desired.Contains(fixedListener))
             {
                 return $"Brokers and this node's services use the listener {fixedListener.Name}://{fixedListener.Bind} ({fixedListener.Protocol}, advertised as {fixedListener.Advertised}). "
                     + "Keep it as it is, or change it in the configuration and restart.";
             }
 
-            var closing = running.FindAll(active => !desired.Any(active.Serves));
+            var closing = running.FindAll(active => !desired.Any(active.CanServe));
             if (closing.Exists(active => active.Listener.Name == askedAt))
             {
                 return $"The change would close the listener {askedAt} before it responds. Ask at another listener.";
             }
 
             var security = CreateSecurity(NullLogger.Instance);
-            foreach (var added in desired.Where(listener => !running.Exists(active => active.Serves(listener))))
+            foreach (var added in desired.Where(listener => !running.Exists(active => active.CanServe(listener))))
             {
                 security.Secure(_settings, added, image);
                 var reusesFreedPort = closing.Exists(active => active.Port == added.Bind.Port);
                 if (!reusesFreedPort)
                 {
-                    Probe(added);
+                    VerifyCanBind(added);
                 }
             }
 
@@ -202,17 +202,17 @@ internal sealed class ClientListeners : IAsyncDisposable
     /// <summary>Ends the connections over sockets, and takes no more of them.</summary>
     public Task HangUpAsync()
     {
-        lock (_ending)
+        lock (_closeGate)
         {
             IsOpen = false;
-            _hangingUp ??= CloseAllAsync();
-            return _hangingUp;
+            _closing ??= CloseAllAsync();
+            return _closing;
         }
 
         async Task CloseAllAsync()
         {
             _stopping.Cancel();
-            await _following;
+            await _reconcileLoop;
             _stopping.Dispose();
             await Task.WhenAll(_running.Select(running => running.Socket.DisposeAsync().AsTask()));
         }
@@ -229,7 +229,7 @@ internal sealed class ClientListeners : IAsyncDisposable
         return "clients of this node show who they are, which they cannot over Akka remoting: connect to one of its listeners";
     }
 
-    private static NetworkSettings SettingsOf(NodeConfiguration configuration, AuditTrail? audit)
+    private static NetworkSettings CreateNetworkSettings(NodeConfiguration configuration, AuditTrail? audit)
     {
         var settings = new NetworkSettings
         {
@@ -253,7 +253,7 @@ internal sealed class ClientListeners : IAsyncDisposable
     }
 
     /// <exception cref="StartupException">The listener's address cannot be bound.</exception>
-    private static void Probe(Listener listener)
+    private static void VerifyCanBind(Listener listener)
     {
         try
         {
@@ -261,11 +261,11 @@ internal sealed class ClientListeners : IAsyncDisposable
         }
         catch (SocketException e)
         {
-            throw Taken(listener, e, "in listeners");
+            throw CreateBindError(listener, e, "in listeners");
         }
     }
 
-    private static StartupException Taken(Listener listener, SocketException cause, string remedy) =>
+    private static StartupException CreateBindError(Listener listener, SocketException cause, string remedy) =>
         new($"Cannot listen on {listener.Bind}: {cause.Message.TrimEnd('.')}. Stop what listens there, or choose another address {remedy}.");
 
     private ListenerSecurity CreateSecurity(ILogger log) => new(_configs, _logins, new OpenAddresses(_configuration, log), _time, log);
@@ -290,13 +290,13 @@ internal sealed class ClientListeners : IAsyncDisposable
         });
         _security.Change(_metadata.Current);
         // In-process clients use the inter-broker listener, if there is one: they reach the other nodes there, with this node's own login.
-        var (fixedListener, port, _) = _running.First(running => running.Listener == _wanted.Fixed);
+        var (fixedListener, port, _) = _running.First(running => running.Listener == _desired.Fixed);
         InProcess = new InProcessListener(
             fixedListener.Name, fixedListener.Advertised.Host, fixedListener.AdvertisedWith(port).Port, _dispatcher, _disk.RunAsync, _logs.CreateLogger("Milena.Network"));
 
         void ApplyConnectionLimits(MetadataImage image)
         {
-            _quota.Change(LimitsOf(image));
+            _quota.Change(ReadConnectionLimits(image));
             _ = addresses.ChangeAsync(_configs.BrokerValue(image, "max.connections.per.ip.overrides") ?? "");
         }
     }
@@ -321,26 +321,26 @@ internal sealed class ClientListeners : IAsyncDisposable
         }
         catch (SocketException e)
         {
-            throw Taken(listener, e, remedy);
+            throw CreateBindError(listener, e, remedy);
         }
     }
 
     /// <summary>Closes and binds listeners as the current settings say, as far as that is possible.</summary>
     /// <returns>Why a part of the settings is not in force; null if all are.</returns>
-    private async Task<StartupException?> FollowAsync()
+    private async Task<StartupException?> ReconcileListenersAsync()
     {
         var image = _metadata.Current;
         List<Listener> desired;
         try
         {
-            desired = [_wanted.Fixed, .. _wanted.In(image).Where(listener => listener.Name != _wanted.Fixed.Name)];
+            desired = [_desired.Fixed, .. _desired.ReadFrom(image).Where(listener => listener.Name != _desired.Fixed.Name)];
         }
         catch (StartupException e)
         {
             return e;
         }
 
-        foreach (var removed in _running.Where(running => !desired.Exists(running.Serves)))
+        foreach (var removed in _running.Where(running => !desired.Exists(running.CanServe)))
         {
             _running = _running.Remove(removed);
             _security.Forget(removed.Listener);
@@ -348,7 +348,7 @@ internal sealed class ClientListeners : IAsyncDisposable
             NodeLog.ListenerChanged(_log, removed.Listener.Name, "it is closed, as the cluster's settings for this broker say");
         }
 
-        _running = _running.ConvertAll(running => running with { Listener = desired.First(running.Serves) });
+        _running = _running.ConvertAll(running => running with { Listener = desired.First(running.CanServe) });
         StartupException? failure = null;
         foreach (var listener in desired.Except(_running.Select(running => running.Listener)))
         {
@@ -374,7 +374,7 @@ internal sealed class ClientListeners : IAsyncDisposable
         return failure;
     }
 
-    private ConnectionLimits LimitsOf(MetadataImage image)
+    private ConnectionLimits ReadConnectionLimits(MetadataImage image)
     {
         int ReadInt(string name) => int.Parse(_configs.BrokerValue(image, name)!, CultureInfo.InvariantCulture);
         return new ConnectionLimits(ReadInt("max.connections"), ReadInt("max.connections.per.ip"), ReadInt("max.connection.creation.rate"))

@@ -10,11 +10,11 @@ internal sealed class DesiredListeners(NodeConfiguration configuration)
     /// <summary>
     /// The listener of other brokers, or else the first one. The node's own services use it too, so only the configuration can change it.
     /// </summary>
-    public Listener Fixed { get; } = BrokerSecurity.ListenerOf(configuration) ?? configuration.Listeners[0];
+    public Listener Fixed { get; } = BrokerSecurity.FindInterBrokerListener(configuration) ?? configuration.Listeners[0];
 
     /// <summary>The listeners as the settings describe them, whether they keep <see cref="Fixed"/> or not.</summary>
     /// <exception cref="StartupException">The settings are malformed, or do not fit each other.</exception>
-    public IReadOnlyList<Listener> In(MetadataImage image)
+    public IReadOnlyList<Listener> ReadFrom(MetadataImage image)
     {
         var dynamicSettings = image.ConfigOf(ConfigResource.Broker(configuration.NodeId));
         if (!ListenerSettings.Defining.Any(dynamicSettings.ContainsKey))

@@ -18,8 +18,8 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
         .Order(StringComparer.Ordinal)];
 
     private readonly Lock _gate = new();
-    private readonly List<(Listener Listener, ServerTls Tls)> _withTls = [];
-    private readonly Dictionary<string, string> _inForce = [];
+    private readonly List<(Listener Listener, ServerTls Tls)> _tlsListeners = [];
+    private readonly Dictionary<string, string> _appliedFingerprints = [];
 
     /// <summary>When the certificate of each listener with TLS expires.</summary>
     public IReadOnlyList<(string Listener, DateTimeOffset End)> CertificateEnds
@@ -28,7 +28,7 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
         {
             lock (_gate)
             {
-                return _withTls.ConvertAll(entry => (entry.Listener.Name, (DateTimeOffset)entry.Tls.Certificates.Identity!.TargetCertificate.NotAfter));
+                return _tlsListeners.ConvertAll(entry => (entry.Listener.Name, (DateTimeOffset)entry.Tls.Certificates.Identity!.TargetCertificate.NotAfter));
             }
         }
     }
@@ -41,9 +41,9 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
     {
         try
         {
-            var find = Finder(image, listener);
-            var tls = listener.HasTls ? TlsOf(image, listener, find) : null;
-            var login = listener.HasSasl ? LoginOf(listener, find) : null;
+            var find = CreateSettingLookup(image, listener);
+            var tls = listener.HasTls ? CreateServerTls(image, listener, find) : null;
+            var login = listener.HasSasl ? CreateLoginSettings(listener, find) : null;
             if (login is null && tls?.ClientCertificates != ClientCertificates.Required)
             {
                 open.Check(listener);
@@ -62,8 +62,8 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
     {
         lock (_gate)
         {
-            _withTls.RemoveAll(entry => entry.Listener.Name == listener.Name);
-            _inForce.Remove(listener.Name);
+            _tlsListeners.RemoveAll(entry => entry.Listener.Name == listener.Name);
+            _appliedFingerprints.Remove(listener.Name);
         }
     }
 
@@ -72,7 +72,7 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
     {
         lock (_gate)
         {
-            foreach (var (listener, tls) in _withTls)
+            foreach (var (listener, tls) in _tlsListeners)
             {
                 ReconfigureTls(image, listener, tls);
             }
@@ -81,39 +81,39 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
 
     private void ReconfigureTls(MetadataImage image, Listener listener, ServerTls tls)
     {
-        var find = Finder(image, listener);
-        var fingerprint = Fingerprint(find);
-        if (fingerprint == _inForce[listener.Name])
+        var find = CreateSettingLookup(image, listener);
+        var fingerprint = ComputeTlsFingerprint(find);
+        if (fingerprint == _appliedFingerprints[listener.Name])
         {
             return;
         }
 
-        _inForce[listener.Name] = fingerprint;
+        _appliedFingerprints[listener.Name] = fingerprint;
         try
         {
-            tls.Change(TlsOptions.From(find), ClientCertificatesOf(image, listener), MappingOf(find));
+            tls.Change(TlsOptions.From(find), ReadClientAuth(image, listener), ReadPrincipalMapping(find));
             NodeLog.ListenerChanged(log, listener.Name, "new connections use its new settings for TLS");
         }
         catch (FormatException e)
         {
             // Still apply ssl.client.auth: the previous certificates are enough to keep out clients that have none.
-            tls.Change(ClientCertificatesOf(image, listener));
+            tls.Change(ReadClientAuth(image, listener));
             NodeLog.ListenerChanged(log, listener.Name, $"its new settings for TLS cannot be used, and the ones from before stay. {e.Message}");
         }
     }
 
-    private ServerTls TlsOf(MetadataImage image, Listener listener, Func<string, string?> find)
+    private ServerTls CreateServerTls(MetadataImage image, Listener listener, Func<string, string?> find)
     {
         var tls = new ServerTls(
             TlsOptions.From(find),
-            ClientCertificatesOf(image, listener),
-            MappingOf(find),
+            ReadClientAuth(image, listener),
+            ReadPrincipalMapping(find),
             time,
             change => NodeLog.ListenerChanged(log, listener.Name, change));
         lock (_gate)
         {
-            _withTls.Add((listener, tls));
-            _inForce[listener.Name] = Fingerprint(find);
+            _tlsListeners.Add((listener, tls));
+            _appliedFingerprints[listener.Name] = ComputeTlsFingerprint(find);
         }
 
         var certificate = tls.Certificates.Identity!.TargetCertificate;
@@ -125,21 +125,21 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
         return tls;
     }
 
-    private LoginSettings LoginOf(Listener listener, Func<string, string?> find)
+    private LoginSettings CreateLoginSettings(Listener listener, Func<string, string?> find)
     {
         var enabledMechanisms = mechanisms.Of(
             listener,
-            ChosenMechanisms(listener),
-            (setting, mechanism) => FindFor(MetadataImage.Empty, listener, setting, mechanism));
+            FindConfiguredMechanisms(listener),
+            (setting, mechanism) => FindListenerSetting(MetadataImage.Empty, listener, setting, mechanism));
         return new LoginSettings(enabledMechanisms)
         {
-            FailureDelay = TimeSpan.FromMilliseconds(Number(find("connection.failed.authentication.delay.ms"))),
-            MaxRequestBytes = (int)Number(find("sasl.server.max.receive.size")),
+            FailureDelay = TimeSpan.FromMilliseconds(ParseNumber(find("connection.failed.authentication.delay.ms"))),
+            MaxRequestBytes = (int)ParseNumber(find("sasl.server.max.receive.size")),
         };
     }
 
     /// <returns>Null where only Kafka's default is left.</returns>
-    private string? ChosenMechanisms(Listener listener)
+    private string? FindConfiguredMechanisms(Listener listener)
     {
         const string name = "sasl.enabled.mechanisms";
         return FindExplicitSetting(ListenerSettings.NameOf(listener.Name, name)) ?? FindExplicitSetting(name);
@@ -156,30 +156,30 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
         return config.Source == ConfigSource.Default ? null : config.Value;
     }
 
-    private Func<string, string?> Finder(MetadataImage image, Listener listener) => name => FindFor(image, listener, name, null);
+    private Func<string, string?> CreateSettingLookup(MetadataImage image, Listener listener) => name => FindListenerSetting(image, listener, name, null);
 
     /// <summary>The most specific value wins: that of the mechanism, then of the listener, then of the broker.</summary>
-    private string? FindFor(MetadataImage image, Listener listener, string name, string? mechanism)
+    private string? FindListenerSetting(MetadataImage image, Listener listener, string name, string? mechanism)
     {
-        if (mechanism is not null && ValueOf(image, ListenerSettings.NameOf(listener.Name, name, mechanism)) is { } value)
+        if (mechanism is not null && FindBrokerSetting(image, ListenerSettings.NameOf(listener.Name, name, mechanism)) is { } value)
         {
             return value;
         }
 
-        return ValueOf(image, ListenerSettings.NameOf(listener.Name, name)) ?? ValueOf(image, name);
+        return FindBrokerSetting(image, ListenerSettings.NameOf(listener.Name, name)) ?? FindBrokerSetting(image, name);
     }
 
     /// <returns>Null also where a setting cannot be for one listener alone.</returns>
-    private string? ValueOf(MetadataImage image, string name) =>
+    private string? FindBrokerSetting(MetadataImage image, string name) =>
         DynamicBrokerSettings.Find(name) is { } definition ? configs.Broker(image, definition).Value : null;
 
     /// <summary>As in Kafka, clients that log in with SASL show a certificate only where the setting is for their listener alone.</summary>
-    private ClientCertificates ClientCertificatesOf(MetadataImage image, Listener listener)
+    private ClientCertificates ReadClientAuth(MetadataImage image, Listener listener)
     {
-        var clientAuth = ValueOf(image, ListenerSettings.NameOf(listener.Name, "ssl.client.auth"));
+        var clientAuth = FindBrokerSetting(image, ListenerSettings.NameOf(listener.Name, "ssl.client.auth"));
         if (clientAuth is null && !listener.HasSasl)
         {
-            clientAuth = ValueOf(image, "ssl.client.auth");
+            clientAuth = FindBrokerSetting(image, "ssl.client.auth");
         }
 
         return clientAuth switch
@@ -190,10 +190,10 @@ internal sealed class ListenerSecurity(ConfigResolver configs, LoginMechanisms m
         };
     }
 
-    private static PrincipalMapping MappingOf(Func<string, string?> find) =>
+    private static PrincipalMapping ReadPrincipalMapping(Func<string, string?> find) =>
         find("ssl.principal.mapping.rules") is { Length: > 0 } rules ? new PrincipalMapping(rules) : PrincipalMapping.Default;
 
-    private static string Fingerprint(Func<string, string?> find) => string.Join('\n', TlsSettings.Select(find));
+    private static string ComputeTlsFingerprint(Func<string, string?> find) => string.Join('\n', TlsSettings.Select(find));
 
-    private static long Number(string? text) => long.Parse(text!, CultureInfo.InvariantCulture);
+    private static long ParseNumber(string? text) => long.Parse(text!, CultureInfo.InvariantCulture);
 }

@@ -14,13 +14,13 @@ namespace Milena.Host;
 /// </remarks>
 internal static class JsonLogLine
 {
-    private const string Template = "{OriginalFormat}";
+    private const string TemplateKey = "{OriginalFormat}";
 
     // Text in any language stays readable. Quotes, line breaks and control characters are escaped, so logged text cannot end a line or a value.
     private static JsonWriterOptions Options => new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <param name="exception">Null for none.</param>
-    public static string Of(DateTimeOffset time, LogLevel level, string category, string message, object? state, string? exception)
+    public static string Format(DateTimeOffset time, LogLevel level, string category, string message, object? state, string? exception)
     {
         var line = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(line, Options))
@@ -55,7 +55,7 @@ internal static class JsonLogLine
     private static void WriteFields(Utf8JsonWriter json, IReadOnlyList<KeyValuePair<string, object?>> values)
     {
         // Skip the field of a template that is a single placeholder, such as that of actor messages: it repeats the message.
-        var fields = values.Where(value => value.Key != Template && !values.Contains(new(Template, $"{{{value.Key}}}"))).ToList();
+        var fields = values.Where(value => value.Key != TemplateKey && !values.Contains(new(TemplateKey, $"{{{value.Key}}}"))).ToList();
         if (fields.Count == 0)
         {
             return;
@@ -65,13 +65,13 @@ internal static class JsonLogLine
         foreach (var (name, value) in fields)
         {
             json.WritePropertyName(name);
-            Write(json, value);
+            WriteValue(json, value);
         }
 
         json.WriteEndObject();
     }
 
-    private static void Write(Utf8JsonWriter json, object? value)
+    private static void WriteValue(Utf8JsonWriter json, object? value)
     {
         switch (value)
         {

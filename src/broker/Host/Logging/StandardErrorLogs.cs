@@ -16,8 +16,8 @@ public enum LogFormat
 public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogFormat format = LogFormat.Text, ILoggerFactory? also = null)
     : ILoggerFactory
 {
-    private static readonly LogLevels.Logger Nothing = new LogLevels(LogLevel.None).Root;
-    private static readonly LogLevels.Logger Warnings = new LogLevels(LogLevel.Warning).Root;
+    private static readonly LogLevels.Logger Disabled = new LogLevels(LogLevel.None).Root;
+    private static readonly LogLevels.Logger WarningsOnly = new LogLevels(LogLevel.Warning).Root;
 
     /// <summary>The level that the process was started with.</summary>
     public LogLevel Level => level;
@@ -29,7 +29,7 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
     public StandardErrorLogs WithAll() => new(LogLevel.Trace, time, format, also);
 
     public ILogger CreateLogger(string categoryName) =>
-        new LineLogger(categoryName, MinLevelOf(categoryName), time, format, also?.CreateLogger(categoryName));
+        new LineLogger(categoryName, GetMinLevel(categoryName), time, format, also?.CreateLogger(categoryName));
 
     public void AddProvider(ILoggerProvider provider) => throw new NotSupportedException("The node writes its log to standard error only.");
 
@@ -41,23 +41,23 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
     /// The lowest level logged for a category. The web server logs only warnings, because its messages about sockets are of no use to an operator.
     /// Its host logs nothing, because it also throws every startup error.
     /// </summary>
-    private LogLevels.Logger MinLevelOf(string category)
+    private LogLevels.Logger GetMinLevel(string category)
     {
         if (category.StartsWith("Microsoft.Extensions.Hosting.", StringComparison.Ordinal))
         {
-            return Nothing;
+            return Disabled;
         }
 
         if (category.StartsWith("Microsoft.", StringComparison.Ordinal))
         {
-            return Warnings;
+            return WarningsOnly;
         }
 
         return Levels.Of(category);
     }
 
     /// <summary>Formats an exception. Disk and network errors get only their message, because a stack trace says nothing about their cause.</summary>
-    private static string? Cause(Exception? exception)
+    private static string? DescribeException(Exception? exception)
     {
         if (exception is null)
         {
@@ -72,7 +72,7 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
         /// <summary>Only the first line waits so long for a reader that has stopped.</summary>
         private static readonly TimeSpan ReaderTimeout = TimeSpan.FromSeconds(2);
 
-        private static readonly Lock Writing = new();
+        private static readonly Lock WriteGate = new();
         private static long _lostLines;
 
         public IDisposable? BeginScope<TState>(TState state)
@@ -89,7 +89,7 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
 
             try
             {
-                WriteLine(FormatLine(logLevel, formatter(state, exception), state, Cause(exception)));
+                WriteLine(FormatLine(logLevel, formatter(state, exception), state, DescribeException(exception)));
             }
             catch (Exception error) when (IsFailedWrite(error))
             {
@@ -106,7 +106,7 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
 
         private void WriteLine(string line)
         {
-            lock (Writing)
+            lock (WriteGate)
             {
                 var lost = Volatile.Read(ref _lostLines);
                 if (lost > 0)
@@ -126,7 +126,7 @@ public sealed class StandardErrorLogs(LogLevel level, TimeProvider time, LogForm
             var now = time.GetUtcNow();
             if (format == LogFormat.Json)
             {
-                return JsonLogLine.Of(now, logLevel, category, message, state, cause);
+                return JsonLogLine.Format(now, logLevel, category, message, state, cause);
             }
 
             var line = $"{now:yyyy-MM-ddTHH:mm:ss.fffZ} {logLevel,-11} {category}: {message.ReplaceLineEndings(" ")}";

@@ -29,32 +29,32 @@ internal sealed class AbsentBrokers(MembershipActor.Dependencies node, ActorSyst
     /// <summary>
     /// The same for an unfenced broker whose quorum traffic still arrives. Akka's connection may stay silent for long after a link has recovered.
     /// </summary>
-    private static readonly TimeSpan DownHeardAfter = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan DownWithQuorumContactAfter = TimeSpan.FromSeconds(30);
 
     private readonly FailureTimeouts _timeouts = node.Configuration.Timeouts;
-    private readonly DeadBrokers _gone = new(node.Time, node.Configuration.Timeouts);
+    private readonly DeadBrokers _deadBrokers = new(node.Time, node.Configuration.Timeouts);
     private readonly HashSet<int> _fencing = [];
     private readonly HashSet<Address> _probing = [];
     private readonly Dictionary<UniqueAddress, long> _unreachableSince = [];
 
     /// <summary>The members whose address has refused a connection. A later process at that address is another member.</summary>
-    private readonly HashSet<UniqueAddress> _ended = [];
+    private readonly HashSet<UniqueAddress> _terminatedMembers = [];
 
     private IEnumerable<UniqueAddress> Members => Cluster.Get(system).State.Members.Select(member => member.UniqueAddress);
 
     public void Check(QuorumStatus status)
     {
         var presence = Presence.SeenFrom(system, status);
-        FenceAbsent(presence);
-        DownUnreachable(presence, hasQuorumContact: broker => !presence.Misses(broker, _timeouts.QuorumSilence));
+        FenceAbsentBrokers(presence);
+        DownUnreachable(presence, hasQuorumContact: broker => !presence.IsAbsent(broker, _timeouts.QuorumSilence));
     }
 
     /// <summary>Downs nodes on behalf of a leader that is not a member yet.</summary>
     /// <remarks>A follower sees no quorum traffic of others. It assumes that the leader hears each node that is not known to have ended.</remarks>
     public void DownUnreachable(QuorumStatus status)
     {
-        _ended.IntersectWith(Members);
-        DownUnreachable(Presence.SeenFrom(system, status), hasQuorumContact: broker => _ended.All(ended => ended.Address != NodeAddress.Of(broker)));
+        _terminatedMembers.IntersectWith(Members);
+        DownUnreachable(Presence.SeenFrom(system, status), hasQuorumContact: broker => _terminatedMembers.All(ended => ended.Address != NodeAddress.Of(broker)));
     }
 
     /// <summary>Only the time during which this node may down others counts toward downing them.</summary>
@@ -71,30 +71,30 @@ internal sealed class AbsentBrokers(MembershipActor.Dependencies node, ActorSyst
     /// <summary>Checks whether a broker's process is gone after its connection broke. A killed node's machine refuses new connections.</summary>
     public void Probe(Address address)
     {
-        if (BrokersAt(address).Any() && !_probing.Contains(address))
+        if (FindOtherBrokersAt(address).Any() && !_probing.Contains(address))
         {
             _probing.Add(address);
             ProbeAsync(address).PipeOrLog(owner, logger, otherwise: new Probed(address, IsGone: false));
         }
     }
 
-    private async Task<Probed> ProbeAsync(Address address) => new(address, await DeadBrokers.IsRejectedAsync(address, node.Time));
+    private async Task<Probed> ProbeAsync(Address address) => new(address, await DeadBrokers.IsConnectionRefusedAsync(address, node.Time));
 
     public void OnProbed(Probed probed)
     {
         _probing.Remove(probed.Address);
         if (probed.IsGone)
         {
-            _ended.IntersectWith(Members);
-            _ended.UnionWith(Members.Where(member => member.Address == probed.Address));
-            foreach (var broker in BrokersAt(probed.Address))
+            _terminatedMembers.IntersectWith(Members);
+            _terminatedMembers.UnionWith(Members.Where(member => member.Address == probed.Address));
+            foreach (var broker in FindOtherBrokersAt(probed.Address))
             {
-                _gone.Add(broker);
+                _deadBrokers.Add(broker);
             }
         }
     }
 
-    private void FenceAbsent(Presence presence)
+    private void FenceAbsentBrokers(Presence presence)
     {
         var seenAddresses = new HashSet<Address>();
         foreach (var broker in node.Metadata.Current.Brokers.Values.OrderByDescending(broker => broker.Epoch))
@@ -112,15 +112,15 @@ internal sealed class AbsentBrokers(MembershipActor.Dependencies node, ActorSyst
                 continue;
             }
 
-            if (_gone.Has(broker) || presence.Misses(broker, _timeouts.QuorumSilence, isReplaced))
+            if (_deadBrokers.Contains(broker) || presence.IsAbsent(broker, _timeouts.QuorumSilence, isReplaced))
             {
                 _fencing.Add(broker.Id);
-                FenceAsync(broker).PipeOrLog(owner, logger, otherwise: new FencingEnded(broker.Id));
+                FenceBrokerAsync(broker).PipeOrLog(owner, logger, otherwise: new FencingEnded(broker.Id));
             }
         }
     }
 
-    private async Task<FencingEnded> FenceAsync(BrokerRegistration broker)
+    private async Task<FencingEnded> FenceBrokerAsync(BrokerRegistration broker)
     {
         try
         {
@@ -157,9 +157,9 @@ internal sealed class AbsentBrokers(MembershipActor.Dependencies node, ActorSyst
             }
 
             var address = member.Address;
-            var mayServe = BrokersAt(address).Any(broker => !broker.Fenced && hasQuorumContact(broker));
+            var mayServe = FindOtherBrokersAt(address).Any(broker => !broker.Fenced && hasQuorumContact(broker));
             // The session timeout has already passed when a node becomes unreachable.
-            var timeout = _timeouts.ForResponse(mayServe ? DownHeardAfter : DownAfter);
+            var timeout = _timeouts.ForResponse(mayServe ? DownWithQuorumContactAfter : DownAfter);
             if (node.Time.GetElapsedTime(since) > timeout)
             {
                 _unreachableSince.Remove(member);
@@ -169,6 +169,6 @@ internal sealed class AbsentBrokers(MembershipActor.Dependencies node, ActorSyst
         }
     }
 
-    private IEnumerable<BrokerRegistration> BrokersAt(Address address) =>
+    private IEnumerable<BrokerRegistration> FindOtherBrokersAt(Address address) =>
         node.Metadata.Current.Brokers.Values.Where(broker => broker.Id != node.Configuration.NodeId && NodeAddress.Of(broker) == address);
 }

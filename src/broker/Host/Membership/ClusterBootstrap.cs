@@ -42,7 +42,7 @@ internal sealed class ClusterBootstrap(
     TimeProvider time,
     ILogger logger)
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan RetryBackoff = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(5);
 
     /// <exception cref="StartupException">Another node has this node's id, or the files of the directory contradict each other.</exception>
@@ -59,38 +59,38 @@ internal sealed class ClusterBootstrap(
         var bootstrap = ReadBootstrapFile();
         if (bootstrap is not null && bootstrap.ClusterId.Length > 0)
         {
-            var id = HasId ? configuration.NodeId : bootstrap.NodeId;
+            var id = HasNodeId ? configuration.NodeId : bootstrap.NodeId;
             if (id == NodeIdDecision.NoId)
             {
                 throw new StartupException($"'{directory}' belongs to a node that was started with an id. Name that id with --node-id.");
             }
 
-            return Belong(new ClusterIdentity(bootstrap.ClusterId, id, bootstrap.DirectoryId, bootstrap.FirstVoters, Listed()), meta);
+            return AdoptIdentity(new ClusterIdentity(bootstrap.ClusterId, id, bootstrap.DirectoryId, bootstrap.FirstVoters, GetSeedQuorumPeers()), meta);
         }
 
         if (meta is not null)
         {
-            return Belong(Alone(meta.ClusterId, meta.DirectoryId, Listed()), meta);
+            return AdoptIdentity(CreateSoleVoterIdentity(meta.ClusterId, meta.DirectoryId, GetSeedQuorumPeers()), meta);
         }
 
-        var isOnlySeed = configuration.Join.Count == 1 && IsListed;
+        var isOnlySeed = configuration.Join.Count == 1 && IsSeedNode;
         if (configuration.Join.Count == 0 || isOnlySeed)
         {
             var clusterId = knownClusterId ?? configuration.NewCluster.Id ?? Uuid.ToText(Uuid.New(Random.Shared));
-            return Belong(Alone(clusterId, Uuid.New(Random.Shared), []), meta);
+            return AdoptIdentity(CreateSoleVoterIdentity(clusterId, Uuid.New(Random.Shared), []), meta);
         }
 
-        var directoryId = bootstrap?.DirectoryId ?? NewDirectoryId();
-        var identity = await MeetAsync(directoryId, cancel);
-        return Belong(identity, meta);
+        var directoryId = bootstrap?.DirectoryId ?? CreateAndPersistDirectoryId();
+        var identity = await NegotiateIdentityAsync(directoryId, cancel);
+        return AdoptIdentity(identity, meta);
     }
 
-    private bool IsListed => configuration.Join.Contains(configuration.ClusterListen);
+    private bool IsSeedNode => configuration.Join.Contains(configuration.ClusterListen);
 
-    private bool HasId => configuration.NodeId != NodeIdDecision.NoId;
+    private bool HasNodeId => configuration.NodeId != NodeIdDecision.NoId;
 
     /// <summary>The settings that must match on all initial voters: the seed list, feature levels and cluster id.</summary>
-    private string Terms
+    private string BootstrapTerms
     {
         get
         {
@@ -122,14 +122,14 @@ internal sealed class ClusterBootstrap(
         }
     }
 
-    private Guid NewDirectoryId()
+    private Guid CreateAndPersistDirectoryId()
     {
         var id = Uuid.New(Random.Shared);
         new BootstrapFile(id, "", NodeIdDecision.NoId, VoterSet.Empty).Write(disk, directory);
         return id;
     }
 
-    private ClusterIdentity Belong(ClusterIdentity identity, MetaProperties? meta)
+    private ClusterIdentity AdoptIdentity(ClusterIdentity identity, MetaProperties? meta)
     {
         if (meta is null)
         {
@@ -149,9 +149,9 @@ internal sealed class ClusterBootstrap(
         return identity;
     }
 
-    private async Task<ClusterIdentity> MeetAsync(Guid directoryId, CancellationToken cancel)
+    private async Task<ClusterIdentity> NegotiateIdentityAsync(Guid directoryId, CancellationToken cancel)
     {
-        self.IsEmpty(directoryId, Terms);
+        self.IsEmpty(directoryId, BootstrapTerms);
         var seeds = configuration.Join.Where(address => address != configuration.ClusterListen).ToList();
         var timeout = configuration.Timeouts.QuorumRequest;
         var lastReportAt = time.GetTimestamp();
@@ -159,11 +159,11 @@ internal sealed class ClusterBootstrap(
         {
             var responses =
                 await Task.WhenAll(seeds.Select(other => HandshakeActor.RequestAsync(system, NodeAddress.Of(other, configuration), timeout)));
-            var identity = TryAgree(directoryId, responses);
+            var identity = TryAgreeOnIdentity(directoryId, responses);
             if (identity is { NodeId: NodeIdDecision.NoId })
             {
                 var members = seeds.Where((_, index) => responses[index] is { GivesIds: true } response && response.ClusterId == identity.ClusterId).ToList();
-                identity = identity with { NodeId = await RequestIdAsync(members, directoryId) };
+                identity = identity with { NodeId = await RequestNodeIdAsync(members, directoryId) };
             }
 
             if (identity is { NodeId: not NodeIdDecision.NoId })
@@ -190,12 +190,12 @@ internal sealed class ClusterBootstrap(
                 }
             }
 
-            await Task.Delay(Pause, time, cancel);
+            await Task.Delay(RetryBackoff, time, cancel);
         }
     }
 
     /// <summary>Asks all members at once, since some may be cut off from the controller. Those that get an id get the same one.</summary>
-    private async Task<int> RequestIdAsync(List<HostPort> members, Guid directoryId)
+    private async Task<int> RequestNodeIdAsync(List<HostPort> members, Guid directoryId)
     {
         var requests = members.Select(
             member => HandshakeActor.RequestIdAsync(system, NodeAddress.Of(member, configuration), directoryId));
@@ -203,7 +203,7 @@ internal sealed class ClusterBootstrap(
         return ids.Append(NodeIdDecision.NoId).Max();
     }
 
-    private ClusterIdentity? TryAgree(Guid directoryId, HandshakeResponse?[] responses)
+    private ClusterIdentity? TryAgreeOnIdentity(Guid directoryId, HandshakeResponse?[] responses)
     {
         // Ignore nodes that have not read their directory yet: their identity is unknown.
         var peers = responses.OfType<HandshakeResponse>().Where(response => response.DirectoryId != Guid.Empty).ToList();
@@ -213,7 +213,7 @@ internal sealed class ClusterBootstrap(
             return CreateJoiningIdentity(member.ClusterId, directoryId, peers);
         }
 
-        if (!IsListed)
+        if (!IsSeedNode)
         {
             return null;
         }
@@ -225,10 +225,10 @@ internal sealed class ClusterBootstrap(
         }
 
         List<HandshakeResponse> allNodes = [.. peers, self.Respond(Cluster.Get(system), asker: "")];
-        var initialVoters = InitialVoters.VotersOf(allNodes);
-        var clusterId = configuration.NewCluster.Id ?? InitialVoters.ClusterIdOf(allNodes);
+        var initialVoters = InitialVoters.ComputeVoterSet(allNodes);
+        var clusterId = configuration.NewCluster.Id ?? InitialVoters.DeriveClusterId(allNodes);
         var nodeId = FindOwnVoterId(initialVoters, directoryId)!.Value;
-        return new ClusterIdentity(clusterId, nodeId, directoryId, initialVoters, Listed());
+        return new ClusterIdentity(clusterId, nodeId, directoryId, initialVoters, GetSeedQuorumPeers());
     }
 
     private ClusterIdentity CreateJoiningIdentity(string clusterId, Guid directoryId, List<HandshakeResponse> peers)
@@ -251,7 +251,7 @@ internal sealed class ClusterBootstrap(
     {
         foreach (var voter in voters.All)
         {
-            var matchesNodeId = !HasId || voter.Key.Id == configuration.NodeId;
+            var matchesNodeId = !HasNodeId || voter.Key.Id == configuration.NodeId;
             if (voter.Key.DirectoryId == directoryId && matchesNodeId)
             {
                 return voter.Key.Id;
@@ -279,28 +279,28 @@ internal sealed class ClusterBootstrap(
     /// <summary>Nodes with different lists would bootstrap different clusters. Among different feature levels, the first election would choose.</summary>
     private void RequireSameTerms(List<HandshakeResponse> initialVoters)
     {
-        if (initialVoters.Find(initialVoter => initialVoter.Join.Length > 0 && initialVoter.Join != Terms) is { } other)
+        if (initialVoters.Find(initialVoter => initialVoter.Join.Length > 0 && initialVoter.Join != BootstrapTerms) is { } other)
         {
             var name = other.NodeId == NodeIdDecision.NoId ? $"the node on {other.Quorum.Host}" : $"node {other.NodeId}";
             throw new StartupException(
-                $"--join is {Terms} here, and {other.Join} at {name}. Write the same list at every node, and the same feature levels.");
+                $"--join is {BootstrapTerms} here, and {other.Join} at {name}. Write the same list at every node, and the same feature levels.");
         }
 
-        if (!HasId && initialVoters.Find(initialVoter => !initialVoter.GivesIds) is { } olderNode)
+        if (!HasNodeId && initialVoters.Find(initialVoter => !initialVoter.GivesIds) is { } olderNode)
         {
             throw new StartupException($"Node {olderNode.NodeId} runs a version that cannot found a cluster with --node-id auto. Name an id here.");
         }
     }
 
     /// <summary>The identity of a sole initial voter, whose id is 1 unless it has another.</summary>
-    private ClusterIdentity Alone(string clusterId, Guid directoryId, ImmutableArray<QuorumPeer> bootstrap)
+    private ClusterIdentity CreateSoleVoterIdentity(string clusterId, Guid directoryId, ImmutableArray<QuorumPeer> bootstrap)
     {
-        var id = HasId ? configuration.NodeId : 1;
+        var id = HasNodeId ? configuration.NodeId : 1;
         return new ClusterIdentity(clusterId, id, directoryId, VoterSet.Of(new Voter(new ReplicaKey(id, directoryId), [self.Quorum])), bootstrap);
     }
 
     /// <summary>By convention the quorum listens one port above the cluster.</summary>
-    private ImmutableArray<QuorumPeer> Listed() =>
+    private ImmutableArray<QuorumPeer> GetSeedQuorumPeers() =>
         [.. configuration.Join.Where(seed => seed != configuration.ClusterListen)
             .Select(seed => new QuorumPeer(-1, seed.Host, (ushort)(seed.Port + 1)))];
 }

@@ -20,22 +20,22 @@ internal sealed class DeadBrokers(TimeProvider time, FailureTimeouts timeouts)
     /// <summary>
     /// Several probes are needed: the system closes a dying process's sockets one by one, so it may still listen after its connections broke.
     /// </summary>
-    private const int Probes = 7;
+    private const int MaxProbes = 7;
 
     /// <summary>How long an entry is valid. By then heartbeats have confirmed it, or the process is alive after all.</summary>
     private static readonly TimeSpan TimeToLive = TimeSpan.FromSeconds(5);
 
-    private readonly Dictionary<int, (long Epoch, long Since)> _gone = [];
+    private readonly Dictionary<int, (long Epoch, long Since)> _entries = [];
 
     /// <summary>
     /// Whether the machine refuses connections at that address, now or within half a second. A timeout does not count as a rejection.
     /// </summary>
-    public static async Task<bool> IsRejectedAsync(Address address, TimeProvider time)
+    public static async Task<bool> IsConnectionRefusedAsync(Address address, TimeProvider time)
     {
         var pause = FirstPause;
-        for (var probe = 1; probe < Probes; probe++)
+        for (var probe = 1; probe < MaxProbes; probe++)
         {
-            if (await IsRejectedNowAsync(address, time))
+            if (await IsConnectionRefusedNowAsync(address, time))
             {
                 return true;
             }
@@ -44,10 +44,10 @@ internal sealed class DeadBrokers(TimeProvider time, FailureTimeouts timeouts)
             pause *= 2;
         }
 
-        return await IsRejectedNowAsync(address, time);
+        return await IsConnectionRefusedNowAsync(address, time);
     }
 
-    private static async Task<bool> IsRejectedNowAsync(Address address, TimeProvider time)
+    private static async Task<bool> IsConnectionRefusedNowAsync(Address address, TimeProvider time)
     {
         using var timeout = new CancellationTokenSource(ProbeTimeout, time);
         using var client = new TcpClient();
@@ -62,8 +62,8 @@ internal sealed class DeadBrokers(TimeProvider time, FailureTimeouts timeouts)
         }
     }
 
-    public void Add(BrokerRegistration broker) => _gone[broker.Id] = (broker.Epoch, time.GetTimestamp());
+    public void Add(BrokerRegistration broker) => _entries[broker.Id] = (broker.Epoch, time.GetTimestamp());
 
-    public bool Has(BrokerRegistration broker) =>
-        _gone.TryGetValue(broker.Id, out var entry) && entry.Epoch == broker.Epoch && time.GetElapsedTime(entry.Since) < timeouts.ForSilence(TimeToLive);
+    public bool Contains(BrokerRegistration broker) =>
+        _entries.TryGetValue(broker.Id, out var entry) && entry.Epoch == broker.Epoch && time.GetElapsedTime(entry.Since) < timeouts.ForSilence(TimeToLive);
 }

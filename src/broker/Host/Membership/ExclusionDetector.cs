@@ -95,7 +95,7 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
     public void OnQuarantined(Address by)
     {
         _quarantinedBy.Add(by);
-        if (_quarantinedBy.IsMajority([.. AddressesOfOthers(_ => true)]))
+        if (_quarantinedBy.IsMajority([.. GetOtherBrokerAddresses(_ => true)]))
         {
             node.Rejoin("most of the others have downed this node");
         }
@@ -104,7 +104,7 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
     /// <summary>One quarantine is enough for a fenced broker that does not lead: it serves nothing that a restart would interrupt.</summary>
     public void CheckQuarantine(QuorumStatus status)
     {
-        if (status.HasLeaderContact && IsFenced && _quarantinedBy.IsAny(AddressesOfOthers(broker => !broker.Fenced)))
+        if (status.HasLeaderContact && IsFenced && _quarantinedBy.IsAny(GetOtherBrokerAddresses(broker => !broker.Fenced)))
         {
             node.Rejoin("a node of the cluster has downed this node");
         }
@@ -112,6 +112,6 @@ internal sealed class ExclusionDetector(MembershipActor.Dependencies node, Clust
 
     private bool HasLasted(long? since, TimeSpan time) => since is { } start && node.Time.GetElapsedTime(start) > time;
 
-    private IEnumerable<Address> AddressesOfOthers(Func<BrokerRegistration, bool> filter) => node.Metadata.Current.Brokers.Values
+    private IEnumerable<Address> GetOtherBrokerAddresses(Func<BrokerRegistration, bool> filter) => node.Metadata.Current.Brokers.Values
         .Where(broker => broker.Id != node.Configuration.NodeId && filter(broker)).Select(NodeAddress.Of).OfType<Address>();
 }

@@ -10,7 +10,7 @@ namespace Milena.Host.Membership;
 internal static class InitialVoters
 {
     /// <summary>Initial voters without an id get the lowest free ones from 1 on, in the order of their addresses.</summary>
-    public static VoterSet VotersOf(IReadOnlyList<HandshakeResponse> initialVoters)
+    public static VoterSet ComputeVoterSet(IReadOnlyList<HandshakeResponse> initialVoters)
     {
         var usedIds = initialVoters.Select(node => node.NodeId);
         var freeIds = new Queue<int>(Enumerable.Range(1, initialVoters.Count).Except(usedIds));
@@ -38,10 +38,10 @@ internal static class InitialVoters
     /// Kafka's tools take an id that starts with a dash for an option. Earlier versions keep such an id, so it is
     /// avoided only if no voter runs one of those versions.
     /// </remarks>
-    public static string ClusterIdOf(IReadOnlyList<HandshakeResponse> initialVoters)
+    public static string DeriveClusterId(IReadOnlyList<HandshakeResponse> initialVoters)
     {
         var avoidsDash = initialVoters.All(initialVoter => initialVoter.GivesIds);
-        var hash = Encoding.UTF8.GetBytes(string.Join('\n', VotersOf(initialVoters).All.Select(voter => voter.Key.ToString())));
+        var hash = Encoding.UTF8.GetBytes(string.Join('\n', ComputeVoterSet(initialVoters).All.Select(voter => voter.Key.ToString())));
         while (true)
         {
             hash = SHA256.HashData(hash);

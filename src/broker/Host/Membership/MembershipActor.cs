@@ -73,30 +73,30 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     private readonly FailureTimeouts _timeouts;
     private readonly Cluster _cluster = Cluster.Get(Context.System);
     private readonly ILoggingAdapter _logger = Context.GetLogger();
-    private readonly AbsentBrokers _absent;
+    private readonly AbsentBrokers _absentBrokers;
     private readonly ExclusionDetector _exclusion;
     private readonly Dictionary<Address, HandshakeResponse> _peers = [];
-    private readonly HashSet<Address> _foreign = [];
+    private readonly HashSet<Address> _foreignNodes = [];
     private readonly HashSet<Address> _pendingHandshakes = [];
     private long _lastHandshake;
     private bool _hasContactedAll;
-    private Address? _joining;
+    private Address? _joinTarget;
     private long _joiningSince;
 
     public MembershipActor(Dependencies node)
     {
         _node = node;
         _timeouts = node.Configuration.Timeouts;
-        _absent = new AbsentBrokers(node, Context.System, Self, _logger);
+        _absentBrokers = new AbsentBrokers(node, Context.System, Self, _logger);
         _exclusion = new ExclusionDetector(node, _cluster);
         Receive<Tick>(_ => OnTick());
         Receive<ClusterEvent.IReachabilityEvent>(_ => OnTick());
         Receive<ClusterEvent.IMemberEvent>(_ => OnTick());
         Receive<HandshakeEnded>(OnHandshakeEnded);
         Receive<ThisActorSystemQuarantinedEvent>(quarantined => _exclusion.OnQuarantined(quarantined.RemoteAddress));
-        Receive<DisassociatedEvent>(lost => _absent.Probe(lost.RemoteAddress));
+        Receive<DisassociatedEvent>(lost => _absentBrokers.Probe(lost.RemoteAddress));
         Receive<AbsentBrokers.Probed>(OnProbed);
-        Receive<AbsentBrokers.FencingEnded>(_absent.OnFencingEnded);
+        Receive<AbsentBrokers.FencingEnded>(_absentBrokers.OnFencingEnded);
     }
 
     public ITimerScheduler? Timers { get; set; }
@@ -124,7 +124,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     }
 
     /// <returns>The state, and the leader's address if another node leads.</returns>
-    private (State State, Address? Leader) StateOf(QuorumStatus status)
+    private (State State, Address? Leader) DetermineState(QuorumStatus status)
     {
         var isMember = _cluster.State.Members.Any(member => member.Address == _cluster.SelfAddress);
         if (status.LeaderId == _node.Configuration.NodeId)
@@ -132,7 +132,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
             return (isMember ? State.Leading : State.Forming, null);
         }
 
-        if (status.LeaderId is not { } leaderId || AddressOf(leaderId) is not { } leader)
+        if (status.LeaderId is not { } leaderId || FindNodeAddress(leaderId) is not { } leader)
         {
             return (State.Discovering, null);
         }
@@ -140,7 +140,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         return (isMember ? State.Following : State.Joining, leader);
     }
 
-    private Address? AddressOf(int nodeId)
+    private Address? FindNodeAddress(int nodeId)
     {
         if (_node.Metadata.Current.Brokers.TryGetValue(nodeId, out var broker) && NodeAddress.Of(broker) is { } registered)
         {
@@ -155,7 +155,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         var now = _node.Time.GetTimestamp();
         var status = _node.Quorum();
         UpdateControllerContact(status, now);
-        var (state, leader) = StateOf(status);
+        var (state, leader) = DetermineState(status);
         _node.Link.Tell(new ControllerLink.ControllerAt(leader));
         switch (state)
         {
@@ -164,16 +164,16 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
                 break;
             case State.Joining:
                 // Only a cluster member can admit a node, and the leader forms a cluster if there is none.
-                Join(leader!);
+                JoinCluster(leader!);
                 break;
             case State.Following:
                 HandshakeWithLeader(leader!);
                 break;
             case State.Forming:
-                Form();
+                FormOrJoinCluster();
                 break;
             case State.Leading:
-                Lead(status);
+                MonitorBrokers(status);
                 break;
         }
 
@@ -201,18 +201,18 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     /// <summary>A node that does not lead downs unreachable members only while the leader waits to join.</summary>
     private void TrackUnreachableMembers(State state, Address? leader, QuorumStatus status)
     {
-        if (state == State.Following && IsWaitingToJoin(leader!, status))
+        if (state == State.Following && IsLeaderWaitingToJoin(leader!, status))
         {
-            _absent.DownUnreachable(status);
+            _absentBrokers.DownUnreachable(status);
         }
         else if (state == State.Following && status.HasLeaderContact && !_peers.ContainsKey(leader!))
         {
             // A busy leader that has missed a handshake may still wait to join. If each miss started the time again, it might wait forever.
-            _absent.ForgetReachable(Presence.SeenFrom(Context.System, status));
+            _absentBrokers.ForgetReachable(Presence.SeenFrom(Context.System, status));
         }
         else
         {
-            _absent.ForgetUnreachable();
+            _absentBrokers.ForgetUnreachable();
         }
     }
 
@@ -221,26 +221,26 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     /// Akka admits it only after removing its previous incarnation, and removes nothing while another member is unreachable. The leader cannot
     /// down that member from outside, so its followers do.
     /// </remarks>
-    private bool IsWaitingToJoin(Address leader, QuorumStatus status) =>
+    private bool IsLeaderWaitingToJoin(Address leader, QuorumStatus status) =>
         status.HasLeaderContact && _peers.GetValueOrDefault(leader) is { IsMember: false };
 
     /// <summary>Forms the Akka cluster after all nodes have restarted, or joins the cluster that another node already has.</summary>
-    private void Form()
+    private void FormOrJoinCluster()
     {
         // Decide only when all asked nodes have responded or timed out. The timeout for a dead node is longer than the interval between the rounds.
         if (_hasContactedAll && _pendingHandshakes.Count == 0)
         {
             var existingMember = _peers.FirstOrDefault(peer => peer.Value.IsMember).Key;
-            Join(existingMember ?? _cluster.SelfAddress);
+            JoinCluster(existingMember ?? _cluster.SelfAddress);
         }
 
         // Keep asking: a node that was a member a moment ago may have restarted since, and now waits for this node.
         HandshakeWithAll();
     }
 
-    private void Lead(QuorumStatus status)
+    private void MonitorBrokers(QuorumStatus status)
     {
-        _absent.Check(status);
+        _absentBrokers.Check(status);
         // A node that leads alone may have another cluster's data, and the first responses that would show it may have come too late.
         if (_node.Metadata.Current.Brokers.Count <= 1)
         {
@@ -248,11 +248,11 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         }
     }
 
-    private void Join(Address address)
+    private void JoinCluster(Address address)
     {
-        if (_joining != address || _node.Time.GetElapsedTime(_joiningSince) > _timeouts.ForResponse(JoinTimeout))
+        if (_joinTarget != address || _node.Time.GetElapsedTime(_joiningSince) > _timeouts.ForResponse(JoinTimeout))
         {
-            _joining = address;
+            _joinTarget = address;
             _joiningSince = _node.Time.GetTimestamp();
             _cluster.Join(address);
         }
@@ -308,7 +308,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         }
         else if (response.ClusterId.Length == 0 || response.ClusterId == _node.ClusterId)
         {
-            _foreign.Remove(address);
+            _foreignNodes.Remove(address);
             _peers[address] = response;
         }
         else
@@ -318,7 +318,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
         }
 
         var status = _node.Quorum();
-        if (StateOf(status) == (State.Following, address))
+        if (DetermineState(status) == (State.Following, address))
         {
             _exclusion.OnLeaderHandshake(address, response, status);
         }
@@ -334,7 +334,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
     /// </summary>
     private void OnForeignNode(Address address, HandshakeResponse response)
     {
-        var isNew = _foreign.Add(address);
+        var isNew = _foreignNodes.Add(address);
         if (isNew)
         {
             _logger.Error(
@@ -342,7 +342,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
                 response.NodeId, address, response.ClusterId, _node.ClusterId);
         }
 
-        if (_foreign.Count * 2 > _node.Configuration.Join.Count)
+        if (_foreignNodes.Count * 2 > _node.Configuration.Join.Count)
         {
             _node.Fail(
                 $"This node's data belongs to the cluster {_node.ClusterId}, and the nodes in --join to another one, {response.ClusterId}. "
@@ -352,7 +352,7 @@ public sealed class MembershipActor : ReceiveActor, IWithTimers
 
     private void OnProbed(AbsentBrokers.Probed probed)
     {
-        _absent.OnProbed(probed);
+        _absentBrokers.OnProbed(probed);
         if (probed.IsGone)
         {
             OnTick();

@@ -83,7 +83,7 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
                 writer.WriteString(compact: false, nullable: false, request.Asker);
                 break;
             case HandshakeResponse response:
-                Write(ref writer, response);
+                WriteHandshakeResponse(ref writer, response);
                 break;
             case NodeIdRequest request:
                 writer.WriteUuid(request.DirectoryId);
@@ -104,7 +104,7 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
         object? message = manifest switch
         {
             HandshakeRequestManifest => new HandshakeRequest(reader.ReadString(compact: false)),
-            HandshakeResponseManifest => Read(ref reader),
+            HandshakeResponseManifest => ReadHandshakeResponse(ref reader),
             NodeIdRequestManifest => new NodeIdRequest(reader.ReadUuid()),
             NodeIdResponseManifest => new NodeIdResponse(reader.ReadInt32()),
             _ => throw new System.Runtime.Serialization.SerializationException($"Unknown manifest '{manifest}'."),
@@ -117,7 +117,7 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
         return message;
     }
 
-    private static void Write(ref ProtocolWriter writer, HandshakeResponse response)
+    private static void WriteHandshakeResponse(ref ProtocolWriter writer, HandshakeResponse response)
     {
         writer.WriteInt32(response.NodeId);
         // An earlier version would make -1 the id of a voter, but it ignores a node with an empty directory id. So a
@@ -162,7 +162,7 @@ public sealed class NodeMessageSerializer(ExtendedActorSystem system) : Serializ
         return flags;
     }
 
-    private static HandshakeResponse? Read(ref ProtocolReader reader)
+    private static HandshakeResponse? ReadHandshakeResponse(ref ProtocolReader reader)
     {
         var nodeId = reader.ReadInt32();
         var directoryId = reader.ReadUuid();

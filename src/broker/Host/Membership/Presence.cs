@@ -14,7 +14,7 @@ internal static class NodeAddress
     public const string SystemName = "milena";
 
     /// <summary>Kafka's number for the SSL protocol, which brokers register for their cluster listener.</summary>
-    private const short Tls = 1;
+    private const short SslProtocol = 1;
 
     /// <summary>The address of a node that the configuration names.</summary>
     public static Address Of(HostPort address, NodeConfiguration configuration) => Of(address.Host, address.Port, configuration.ClusterTls);
@@ -39,7 +39,7 @@ internal static class NodeAddress
             return null;
         }
 
-        return Of(endPoint.Host, endPoint.Port, tls: endPoint.SecurityProtocol == Tls);
+        return Of(endPoint.Host, endPoint.Port, tls: endPoint.SecurityProtocol == SslProtocol);
     }
 }
 
@@ -83,7 +83,7 @@ internal sealed class Presence
     public static Presence SeenFrom(ActorSystem system, QuorumStatus quorum) => new(Cluster.Get(system), quorum);
 
     /// <summary>Whether the process of that registration is reached.</summary>
-    public bool Has(BrokerRegistration broker) => NodeAddress.Of(broker) is { } address && _reached.Contains(address);
+    public bool IsReachable(BrokerRegistration broker) => NodeAddress.Of(broker) is { } address && _reached.Contains(address);
 
     /// <summary>
     /// Whether the broker is missing from both heartbeats and quorum traffic. Quorum traffic is matched by id alone, so this does not identify a
@@ -91,9 +91,9 @@ internal sealed class Presence
     /// </summary>
     /// <param name="quorumSilence">How long the broker may have sent no quorum request.</param>
     /// <param name="isReplaced">Whether another broker has registered its address since. Heartbeats from there then prove nothing.</param>
-    public bool Misses(BrokerRegistration broker, TimeSpan quorumSilence, bool isReplaced = false)
+    public bool IsAbsent(BrokerRegistration broker, TimeSpan quorumSilence, bool isReplaced = false)
     {
-        var hasHeartbeats = !isReplaced && Has(broker);
+        var hasHeartbeats = !isReplaced && IsReachable(broker);
         return !hasHeartbeats && !_quorum.HasContactWith(broker.Id, quorumSilence);
     }
 

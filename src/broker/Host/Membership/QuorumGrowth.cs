@@ -18,12 +18,12 @@ internal static class QuorumGrowth
     public const int Voters = 3;
 
     /// <summary>An observer that has not caught up with the leader's log within this time is not added: it is away, or far behind.</summary>
-    private const long CaughtUpMs = 1000;
+    private const long MaxLagMs = 1000;
 
     /// <summary>
     /// The observers that have caught up, if they are enough to make three voters. Empty if this node does not lead or has enough voters.
     /// </summary>
-    public static IReadOnlyList<ReplicaKey> Observers(QuorumStatus status)
+    public static IReadOnlyList<ReplicaKey> FindEligibleObservers(QuorumStatus status)
     {
         if (status.Role != QuorumRole.Leader || status.Voters.Count >= Voters)
         {
@@ -31,14 +31,14 @@ internal static class QuorumGrowth
         }
 
         var ready = GetCaughtUpObservers(status).OrderBy(key => key.Id).ToList();
-        return IsEnough(status, ready.Count) ? ready : [];
+        return CanReachVoterTarget(status, ready.Count) ? ready : [];
     }
 
     /// <summary>
     /// The caught-up observers whose node is a voter with a directory that it no longer has. Empty unless a majority of the voters is present without
     /// them.
     /// </summary>
-    public static IReadOnlyList<ReplicaKey> Replacements(QuorumStatus status)
+    public static IReadOnlyList<ReplicaKey> FindReplacements(QuorumStatus status)
     {
         if (status.Role != QuorumRole.Leader || status.Replaced.Count == 0)
         {
@@ -55,21 +55,21 @@ internal static class QuorumGrowth
         return [.. GetCaughtUpObservers(status).Where(observer => status.Replaced.Any(voter => voter.Id == observer.Id))];
     }
 
-    /// <param name="observers">As <see cref="Observers"/> says.</param>
+    /// <param name="observers">As <see cref="FindEligibleObservers"/> says.</param>
     /// <param name="responses">The nodes' responses about themselves.</param>
     /// <returns>The next voter; null where those that would vote are not enough to make three.</returns>
-    public static HandshakeResponse? Next(
+    public static HandshakeResponse? ChooseNextVoter(
         QuorumStatus status, IReadOnlyCollection<ReplicaKey> observers, string clusterId, IEnumerable<HandshakeResponse> responses)
     {
-        var willing = Willing(observers, clusterId, responses);
-        return willing.Count > 0 && IsEnough(status, willing.Count) ? willing[0] : null;
+        var willing = FindWillingNodes(observers, clusterId, responses);
+        return willing.Count > 0 && CanReachVoterTarget(status, willing.Count) ? willing[0] : null;
     }
 
     /// <returns>The next node whose old directory should be removed as a voter, so that the node can vote again; null if there is none.</returns>
-    public static HandshakeResponse? NextReplacement(QuorumStatus status, string clusterId, IEnumerable<HandshakeResponse> responses) =>
-        Willing(Replacements(status), clusterId, responses).FirstOrDefault();
+    public static HandshakeResponse? ChooseNextReplacement(QuorumStatus status, string clusterId, IEnumerable<HandshakeResponse> responses) =>
+        FindWillingNodes(FindReplacements(status), clusterId, responses).FirstOrDefault();
 
-    private static List<HandshakeResponse> Willing(
+    private static List<HandshakeResponse> FindWillingNodes(
         IReadOnlyCollection<ReplicaKey> observers, string clusterId, IEnumerable<HandshakeResponse> responses) =>
     [
         .. responses
@@ -82,9 +82,9 @@ internal static class QuorumGrowth
     private static IEnumerable<ReplicaKey> GetCaughtUpObservers(QuorumStatus status) =>
         status.Replicas.Where(replica => !replica.IsVoter && IsCaughtUp(status, replica)).Select(replica => replica.Key);
 
-    private static bool IsCaughtUp(QuorumStatus status, ReplicaStatus replica) => replica.LastCaughtUpTimestampMs >= status.AtMs - CaughtUpMs;
+    private static bool IsCaughtUp(QuorumStatus status, ReplicaStatus replica) => replica.LastCaughtUpTimestampMs >= status.AtMs - MaxLagMs;
 
-    private static bool IsEnough(QuorumStatus status, int candidateCount) => status.Voters.Count + candidateCount >= Voters;
+    private static bool CanReachVoterTarget(QuorumStatus status, int candidateCount) => status.Voters.Count + candidateCount >= Voters;
 }
 
 /// <summary>
@@ -112,7 +112,7 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
     private readonly TimeSpan _requestTimeout;
     private readonly ILoggingAdapter _logger = Context.GetLogger();
     private bool _isBusy;
-    private Task _asking = Task.CompletedTask;
+    private Task _replacedVotersQuery = Task.CompletedTask;
 
     public QuorumGrowthActor(ReplicatedMetadataLog quorum, MetadataStore metadata, string clusterId, VoterEligibility own, TimeSpan requestTimeout)
     {
@@ -121,9 +121,9 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         _clusterId = clusterId;
         _requestTimeout = requestTimeout;
         Receive<Check>(_ => CheckVoters(own));
-        Receive<Responded>(OnResponse);
-        Receive<Removed>(OnRemoved);
-        Receive<Added>(OnAdded);
+        Receive<Responded>(OnCandidatesResponded);
+        Receive<Removed>(OnVoterRemoved);
+        Receive<Added>(OnVoterAdded);
     }
 
     public ITimerScheduler? Timers { get; set; }
@@ -142,9 +142,9 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
     {
         var status = _quorum.Status;
         eligibility.Observe(status);
-        if (status.Role != QuorumRole.Leader && _asking.IsCompleted)
+        if (status.Role != QuorumRole.Leader && _replacedVotersQuery.IsCompleted)
         {
-            _asking = _quorum.RequestReplacedAsync(_requestTimeout);
+            _replacedVotersQuery = _quorum.RequestReplacedAsync(_requestTimeout);
         }
 
         QueryObservers();
@@ -158,16 +158,16 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         }
 
         var status = _quorum.Status;
-        var observers = QuorumGrowth.Observers(status);
-        var replacements = QuorumGrowth.Replacements(status);
+        var observers = QuorumGrowth.FindEligibleObservers(status);
+        var replacements = QuorumGrowth.FindReplacements(status);
         if (observers.Count + replacements.Count > 0)
         {
             _isBusy = true;
-            RequestAsync(Context.System, observers, replacements).PipeOrLog(Self, _logger, otherwise: new Responded(observers, []));
+            HandshakeWithCandidatesAsync(Context.System, observers, replacements).PipeOrLog(Self, _logger, otherwise: new Responded(observers, []));
         }
     }
 
-    private async Task<Responded> RequestAsync(ActorSystem system, IReadOnlyList<ReplicaKey> observers, IReadOnlyList<ReplicaKey> replacements)
+    private async Task<Responded> HandshakeWithCandidatesAsync(ActorSystem system, IReadOnlyList<ReplicaKey> observers, IReadOnlyList<ReplicaKey> replacements)
     {
         var brokers = _metadata.Current.Brokers;
         var handshakes = new List<Task<HandshakeResponse?>>();
@@ -183,24 +183,24 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         return new Responded(observers, responses);
     }
 
-    private void OnResponse(Responded responded)
+    private void OnCandidatesResponded(Responded responded)
     {
         _isBusy = false;
         var status = _quorum.Status;
-        if (QuorumGrowth.NextReplacement(status, _clusterId, responded.Responses.OfType<HandshakeResponse>()) is { } replacement)
+        if (QuorumGrowth.ChooseNextReplacement(status, _clusterId, responded.Responses.OfType<HandshakeResponse>()) is { } replacement)
         {
             _isBusy = true;
             var old = status.Voters.Find(replacement.NodeId)!.Key;
-            RemoveAsync(old, replacement).PipeOrLog(Self, _logger, otherwise: new Removed(old, replacement, ErrorCode.UnknownServerError, null));
+            RemoveVoterAsync(old, replacement).PipeOrLog(Self, _logger, otherwise: new Removed(old, replacement, ErrorCode.UnknownServerError, null));
         }
-        else if (QuorumGrowth.Next(status, responded.Observers, _clusterId, responded.Responses.OfType<HandshakeResponse>()) is { } newcomer)
+        else if (QuorumGrowth.ChooseNextVoter(status, responded.Observers, _clusterId, responded.Responses.OfType<HandshakeResponse>()) is { } newcomer)
         {
             _isBusy = true;
-            Add(newcomer);
+            StartAddingVoter(newcomer);
         }
     }
 
-    private async Task<Removed> RemoveAsync(ReplicaKey old, HandshakeResponse newcomer)
+    private async Task<Removed> RemoveVoterAsync(ReplicaKey old, HandshakeResponse newcomer)
     {
         var request = new RemoveRaftVoterRequest { ClusterId = _clusterId, VoterId = old.Id, VoterDirectoryId = old.DirectoryId };
         try
@@ -214,7 +214,7 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         }
     }
 
-    private void OnRemoved(Removed removed)
+    private void OnVoterRemoved(Removed removed)
     {
         if (removed.Error == ErrorCode.None)
         {
@@ -223,7 +223,7 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
                 removed.Old.Id,
                 Uuid.ToText(removed.Old.DirectoryId));
             // Add it at once, whatever the number of voters: the node replaces its own old directory.
-            Add(removed.Newcomer);
+            StartAddingVoter(removed.Newcomer);
         }
         else
         {
@@ -232,10 +232,10 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         }
     }
 
-    private void Add(HandshakeResponse newcomer) =>
-        AddAsync(newcomer).PipeOrLog(Self, _logger, otherwise: new Added(newcomer, ErrorCode.UnknownServerError, null));
+    private void StartAddingVoter(HandshakeResponse newcomer) =>
+        AddVoterAsync(newcomer).PipeOrLog(Self, _logger, otherwise: new Added(newcomer, ErrorCode.UnknownServerError, null));
 
-    private async Task<Added> AddAsync(HandshakeResponse newcomer)
+    private async Task<Added> AddVoterAsync(HandshakeResponse newcomer)
     {
         var request = new AddRaftVoterRequest
         {
@@ -256,7 +256,7 @@ internal sealed class QuorumGrowthActor : ReceiveActor, IWithTimers
         }
     }
 
-    private void OnAdded(Added added)
+    private void OnVoterAdded(Added added)
     {
         _isBusy = false;
         if (added.Error == ErrorCode.None)

@@ -15,7 +15,7 @@ internal sealed class VoterEligibility
 
     private readonly IDisk _disk;
     private readonly string _path;
-    private readonly bool _isWanted;
+    private readonly bool _isAutoJoinEnabled;
     private volatile bool _hasVoted;
 
     /// <param name="directory">The directory of the metadata log.</param>
@@ -24,11 +24,11 @@ internal sealed class VoterEligibility
         _disk = disk;
         _path = Path.Combine(directory, FileName);
         var autoJoin = settings.FindSet("controller.quorum.auto.join.enable");
-        _isWanted = autoJoin is null || bool.Parse(autoJoin);
+        _isAutoJoinEnabled = autoJoin is null || bool.Parse(autoJoin);
         _hasVoted = disk.FileExists(_path);
     }
 
-    public bool MayBeGiven(QuorumStatus status) => _isWanted && !_hasVoted && !status.HasVoted;
+    public bool CanBecomeVoter(QuorumStatus status) => _isAutoJoinEnabled && !_hasVoted && !status.HasVoted;
 
     /// <summary>Persists the fact that this node is or was a voter, if the status shows it.</summary>
     public void Observe(QuorumStatus status)

@@ -21,7 +21,7 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
     /// <summary>The characters in the names and values of all labels of a series.</summary>
     public const int MaxLabelsLength = 1024;
 
-    private const string KafkasPrefix = "org.apache.kafka.";
+    private const string KafkaPrefix = "org.apache.kafka.";
     private const long LifetimeIntervals = 3;
 
     /// <summary>Values stay for three intervals, and at least this long, so that the last push of a client that ends is read.</summary>
@@ -32,9 +32,9 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
     private readonly Dictionary<string, Push> _pushes = [];
 
     /// <summary>Whether each metric only grows. Its first push decides.</summary>
-    private readonly Dictionary<string, bool> _rises = [];
-    private int _series;
-    private long _dropped;
+    private readonly Dictionary<string, bool> _isCounterByName = [];
+    private int _seriesCount;
+    private long _droppedCount;
     private long _sweptAt = time.GetTimestamp();
 
     private sealed record Series(string Name, bool IsCounter, double Value, (string Name, string Value)[] Labels)
@@ -52,7 +52,7 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
         var pointCount = 0;
         try
         {
-            foreach (var point in PushedPoints.Of(metrics))
+            foreach (var point in PushedPoints.Read(metrics))
             {
                 pointCount++;
                 if (pointCount <= MaxSeriesOfClient && TryCreateSeries(client, asked, point) is { } series)
@@ -72,7 +72,7 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
             lifetime = MinLifetime;
         }
 
-        Keep(client.InstanceId, seriesByKey.Values, pointCount, lifetime);
+        StorePush(client.InstanceId, seriesByKey.Values, pointCount, lifetime);
         return true;
     }
 
@@ -82,14 +82,14 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
         long dropped;
         lock (_gate)
         {
-            if (_rises.Count == 0 && _dropped == 0)
+            if (_isCounterByName.Count == 0 && _droppedCount == 0)
             {
                 return;
             }
 
-            Sweep();
+            RemoveExpiredPushes();
             pushes = [.. _pushes.Values];
-            dropped = _dropped;
+            dropped = _droppedCount;
         }
 
         text.Gauge("milena_client_metrics_clients", "Clients whose pushed metrics this node shows.").Add(pushes.Count);
@@ -126,46 +126,46 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
             return null;
         }
 
-        if (LabelsOf(client, point) is not { } labels)
+        if (BuildLabels(client, point) is not { } labels)
         {
             return null;
         }
 
         var name = point.Name;
-        if (name.StartsWith(KafkasPrefix, StringComparison.Ordinal))
+        if (name.StartsWith(KafkaPrefix, StringComparison.Ordinal))
         {
-            name = name[KafkasPrefix.Length..];
+            name = name[KafkaPrefix.Length..];
         }
 
-        return new Series("kafka_client_" + Sanitized(name), point.Rises, value, labels);
+        return new Series("kafka_client_" + SanitizeName(name), point.Rises, value, labels);
     }
 
-    private void Keep(string instanceId, IEnumerable<Series> pushed, int pointCount, TimeSpan lifetime)
+    private void StorePush(string instanceId, IEnumerable<Series> pushed, int pointCount, TimeSpan lifetime)
     {
         lock (_gate)
         {
             if (time.GetElapsedTime(_sweptAt) >= SweepInterval)
             {
-                Sweep();
+                RemoveExpiredPushes();
             }
 
-            Forget(instanceId);
+            RemovePush(instanceId);
             var kept = new List<Series>();
-            foreach (var series in pushed.Take(MaxSeries - _series))
+            foreach (var series in pushed.Take(MaxSeries - _seriesCount))
             {
-                if (_rises.Count < MaxNames)
+                if (_isCounterByName.Count < MaxNames)
                 {
-                    _rises.TryAdd(series.Name, series.IsCounter);
+                    _isCounterByName.TryAdd(series.Name, series.IsCounter);
                 }
 
-                if (_rises.TryGetValue(series.Name, out var isCounter))
+                if (_isCounterByName.TryGetValue(series.Name, out var isCounter))
                 {
                     kept.Add(series with { IsCounter = isCounter });
                 }
             }
 
-            _series += kept.Count;
-            _dropped += pointCount - kept.Count;
+            _seriesCount += kept.Count;
+            _droppedCount += pointCount - kept.Count;
             if (kept.Count > 0)
             {
                 _pushes[instanceId] = new Push(kept, time.GetTimestamp(), lifetime);
@@ -173,25 +173,25 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
         }
     }
 
-    private void Sweep()
+    private void RemoveExpiredPushes()
     {
         _sweptAt = time.GetTimestamp();
         foreach (var (instanceId, _) in _pushes.Where(push => time.GetElapsedTime(push.Value.At) > push.Value.Lifetime).ToList())
         {
-            Forget(instanceId);
+            RemovePush(instanceId);
         }
     }
 
-    private void Forget(string instanceId)
+    private void RemovePush(string instanceId)
     {
         if (_pushes.Remove(instanceId, out var push))
         {
-            _series -= push.Series.Count;
+            _seriesCount -= push.Series.Count;
         }
     }
 
     /// <returns>Null if they are beyond a bound. What the broker knows of the client wins over attributes of the same name.</returns>
-    private static (string Name, string Value)[]? LabelsOf(MetricsClient client, PushedPoint point)
+    private static (string Name, string Value)[]? BuildLabels(MetricsClient client, PushedPoint point)
     {
         (string Name, string Value)[] clientLabels =
         [
@@ -214,10 +214,10 @@ internal sealed class ClientMetrics(TimeProvider time) : IClientMetricsReceiver,
     {
         // Prometheus refuses a whole page for one label that starts with a digit, and reserves those that start with two underscores.
         var prefix = char.IsAsciiLetter(attributeName[0]) ? "" : "key_";
-        return prefix + Sanitized(attributeName);
+        return prefix + SanitizeName(attributeName);
     }
 
     /// <summary>In lower case, because the names of OpenTelemetry's instruments ignore case.</summary>
-    private static string Sanitized(string name) =>
+    private static string SanitizeName(string name) =>
         string.Concat(name.Select(character => char.IsAsciiLetterOrDigit(character) ? char.ToLowerInvariant(character) : '_'));
 }

@@ -16,43 +16,43 @@ internal sealed class IdleMetrics : IMetricsSource
 
     private readonly TimeProvider _time;
     private readonly Lock _gate = new();
-    private (long At, TimeSpan Used) _atWindow;
-    private (long At, TimeSpan Used) _atWindowBefore;
+    private (long At, TimeSpan Used) _currentWindowStart;
+    private (long At, TimeSpan Used) _previousWindowStart;
 
     public IdleMetrics(TimeProvider time)
     {
         _time = time;
-        _atWindow = Now;
-        _atWindowBefore = _atWindow;
+        _currentWindowStart = CurrentSample;
+        _previousWindowStart = _currentWindowStart;
     }
 
-    private (long At, TimeSpan Used) Now => (_time.GetTimestamp(), Environment.CpuUsage.TotalTime);
+    private (long At, TimeSpan Used) CurrentSample => (_time.GetTimestamp(), Environment.CpuUsage.TotalTime);
 
     public void Write(MetricsText text)
     {
-        var idle = Read();
+        var idle = MeasureIdleShare();
         text.Gauge("kafka_network_socketserver_networkprocessoravgidle_percent", Help).Add(idle);
         text.Gauge("kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent", Help).Add(idle);
     }
 
-    private double Read()
+    private double MeasureIdleShare()
     {
         lock (_gate)
         {
-            var now = Now;
-            if (_time.GetElapsedTime(_atWindow.At, now.At) >= Window)
+            var now = CurrentSample;
+            if (_time.GetElapsedTime(_currentWindowStart.At, now.At) >= Window)
             {
-                _atWindowBefore = _atWindow;
-                _atWindow = now;
+                _previousWindowStart = _currentWindowStart;
+                _currentWindowStart = now;
             }
 
-            var available = _time.GetElapsedTime(_atWindowBefore.At, now.At) * Environment.ProcessorCount;
+            var available = _time.GetElapsedTime(_previousWindowStart.At, now.At) * Environment.ProcessorCount;
             if (available <= TimeSpan.Zero)
             {
                 return 1;
             }
 
-            var used = now.Used - _atWindowBefore.Used;
+            var used = now.Used - _previousWindowStart.Used;
             return Math.Clamp(1 - (used / available), 0, 1);
         }
     }

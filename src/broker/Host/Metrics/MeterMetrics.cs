@@ -25,16 +25,16 @@ internal sealed class MeterMetrics : IMetricsSource, IDisposable
                     if (instrument.IsObservable)
                     {
                         // The page names it even while it has no values, like the node's own metrics.
-                        SeriesOf(instrument);
+                        GetOrCreateSeries(instrument);
                     }
                 }
 
                 listener.EnableMeasurementEvents(instrument);
             }
         };
-        _listener.SetMeasurementEventCallback<int>((instrument, value, tags, _) => Add(instrument, value, tags));
-        _listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => Add(instrument, value, tags));
-        _listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) => Add(instrument, value, tags));
+        _listener.SetMeasurementEventCallback<int>((instrument, value, tags, _) => RecordMeasurement(instrument, value, tags));
+        _listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) => RecordMeasurement(instrument, value, tags));
+        _listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) => RecordMeasurement(instrument, value, tags));
         _listener.Start();
     }
 
@@ -78,7 +78,7 @@ internal sealed class MeterMetrics : IMetricsSource, IDisposable
 
         foreach (var (tags, sum, count) in series.Values.Values)
         {
-            (string, string)[] labels = [.. tags.Select(tag => (NameOf(tag.Key), $"{tag.Value}"))];
+            (string, string)[] labels = [.. tags.Select(tag => (SanitizeName(tag.Key), $"{tag.Value}"))];
             if (isHistogram)
             {
                 text.AddTo("_sum", sum, labels).AddTo("_count", count, labels);
@@ -90,22 +90,22 @@ internal sealed class MeterMetrics : IMetricsSource, IDisposable
         }
     }
 
-    private void Add(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
+    private void RecordMeasurement(Instrument instrument, double value, ReadOnlySpan<KeyValuePair<string, object?>> tags)
     {
         var key = string.Join('\0', tags.ToArray().Select(tag => $"{tag.Key}={tag.Value}"));
         lock (_lock)
         {
-            var series = SeriesOf(instrument);
+            var series = GetOrCreateSeries(instrument);
             var (storedTags, sum, count) = series.Values.GetValueOrDefault(key);
             series.Values[key] = (storedTags ?? tags.ToArray(), sum + value, count + 1);
         }
     }
 
-    private Series SeriesOf(Instrument instrument)
+    private Series GetOrCreateSeries(Instrument instrument)
     {
         // Prometheus' own exporters add this suffix to metrics that are measured in seconds.
         var suffix = instrument.Unit == "s" ? "_seconds" : "";
-        var name = NameOf(instrument.Name + suffix);
+        var name = SanitizeName(instrument.Name + suffix);
         if (!_series.TryGetValue(name, out var series))
         {
             series = new Series(instrument, []);
@@ -115,5 +115,5 @@ internal sealed class MeterMetrics : IMetricsSource, IDisposable
         return series;
     }
 
-    private static string NameOf(string name) => string.Concat(name.Select(letter => char.IsAsciiLetterOrDigit(letter) ? letter : '_'));
+    private static string SanitizeName(string name) => string.Concat(name.Select(letter => char.IsAsciiLetterOrDigit(letter) ? letter : '_'));
 }

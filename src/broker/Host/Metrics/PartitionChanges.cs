@@ -6,7 +6,7 @@ namespace Milena.Host.Metrics;
 internal sealed class PartitionChanges
 {
     private readonly int _brokerId;
-    private MetadataImage _before;
+    private MetadataImage _previousImage;
     private long _shrinks;
     private long _expands;
     private long _uncleanElections;
@@ -14,8 +14,8 @@ internal sealed class PartitionChanges
     public PartitionChanges(int brokerId, MetadataStore metadata)
     {
         _brokerId = brokerId;
-        _before = metadata.Current;
-        metadata.Observe(Count);
+        _previousImage = metadata.Current;
+        metadata.Observe(OnImageChanged);
     }
 
     /// <summary>How often a partition that this broker leads has lost in-sync replicas.</summary>
@@ -27,23 +27,23 @@ internal sealed class PartitionChanges
     /// <summary>How often a replica that lacked records has become a leader, anywhere in the cluster.</summary>
     public long UncleanElections => Interlocked.Read(ref _uncleanElections);
 
-    private void Count(ImageChange change)
+    private void OnImageChanged(ImageChange change)
     {
         foreach (var id in change.ChangedTopics)
         {
-            if (_before.FindTopic(id) is { } old && change.Image.FindTopic(id) is { } topic)
+            if (_previousImage.FindTopic(id) is { } old && change.Image.FindTopic(id) is { } topic)
             {
                 for (var i = 0; i < Math.Min(old.Partitions.Length, topic.Partitions.Length); i++)
                 {
-                    Count(old.Partitions[i], topic.Partitions[i]);
+                    CountPartitionChange(old.Partitions[i], topic.Partitions[i]);
                 }
             }
         }
 
-        _before = change.Image;
+        _previousImage = change.Image;
     }
 
-    private void Count(PartitionRegistration before, PartitionRegistration after)
+    private void CountPartitionChange(PartitionRegistration before, PartitionRegistration after)
     {
         if (ReferenceEquals(before, after))
         {

@@ -54,41 +54,41 @@ internal static class PushedPoints
     /// <param name="Bits">The bits of a number.</param>
     private readonly record struct Field(int Number, ByteString Bytes, ulong Bits);
 
-    public static IEnumerable<PushedPoint> Of(ReadOnlyMemory<byte> data)
+    public static IEnumerable<PushedPoint> Read(ReadOnlyMemory<byte> data)
     {
-        foreach (var resource in All(UnsafeByteOperations.UnsafeWrap(data), Resources))
+        foreach (var resource in ReadRepeatedField(UnsafeByteOperations.UnsafeWrap(data), Resources))
         {
-            var resourceAttributes = All(resource, Resource)
-                .SelectMany(message => All(message, ResourceAttributes))
-                .Select(AttributeOf)
+            var resourceAttributes = ReadRepeatedField(resource, Resource)
+                .SelectMany(message => ReadRepeatedField(message, ResourceAttributes))
+                .Select(ReadAttribute)
                 .ToList();
-            var metrics = All(resource, Scopes).SelectMany(scope => All(scope, Metrics));
-            foreach (var point in metrics.SelectMany(metric => PointsOf(metric, resourceAttributes)))
+            var metrics = ReadRepeatedField(resource, Scopes).SelectMany(scope => ReadRepeatedField(scope, Metrics));
+            foreach (var point in metrics.SelectMany(metric => ReadPoints(metric, resourceAttributes)))
             {
                 yield return point;
             }
         }
     }
 
-    private static IEnumerable<PushedPoint> PointsOf(ByteString metric, List<(string Name, string Value)> resourceAttributes)
+    private static IEnumerable<PushedPoint> ReadPoints(ByteString metric, List<(string Name, string Value)> resourceAttributes)
     {
-        var name = Last(metric, MetricName)?.Bytes.ToStringUtf8() ?? "";
-        if (Last(metric, Gauge, Sum) is not { } data)
+        var name = FindLastField(metric, MetricName)?.Bytes.ToStringUtf8() ?? "";
+        if (FindLastField(metric, Gauge, Sum) is not { } data)
         {
             return [new PushedPoint(name, Rises: false, Value: null, Attributes: [])];
         }
 
         var isCounter = data.Number == Sum
-            && Last(data.Bytes, Temporality)?.Bits == Cumulative
-            && Last(data.Bytes, IsMonotonic)?.Bits == 1;
-        return All(data.Bytes, Points).Select(point =>
+            && FindLastField(data.Bytes, Temporality)?.Bits == Cumulative
+            && FindLastField(data.Bytes, IsMonotonic)?.Bits == 1;
+        return ReadRepeatedField(data.Bytes, Points).Select(point =>
         {
-            var attributes = All(point, PointAttributes).Select(AttributeOf).Concat(resourceAttributes);
+            var attributes = ReadRepeatedField(point, PointAttributes).Select(ReadAttribute).Concat(resourceAttributes);
             return new PushedPoint(name, isCounter, ReadPointValue(point), attributes);
         });
     }
 
-    private static double? ReadPointValue(ByteString point) => Last(point, AsDouble, AsInteger) switch
+    private static double? ReadPointValue(ByteString point) => FindLastField(point, AsDouble, AsInteger) switch
     {
         { Number: AsDouble } number => BitConverter.UInt64BitsToDouble(number.Bits),
         { } integer => unchecked((long)integer.Bits),
@@ -96,11 +96,11 @@ internal static class PushedPoints
     };
 
     /// <summary>Reads a <c>KeyValue</c>. A value that is no string, boolean or number counts as empty.</summary>
-    private static (string Name, string Value) AttributeOf(ByteString pair)
+    private static (string Name, string Value) ReadAttribute(ByteString pair)
     {
-        var name = Last(pair, AttributeKey)?.Bytes.ToStringUtf8() ?? "";
-        var anyValue = Last(pair, AttributeValue)?.Bytes ?? ByteString.Empty;
-        if (Last(anyValue, StringValue, BoolValue, IntegerValue, DoubleValue) is not { } field)
+        var name = FindLastField(pair, AttributeKey)?.Bytes.ToStringUtf8() ?? "";
+        var anyValue = FindLastField(pair, AttributeValue)?.Bytes ?? ByteString.Empty;
+        if (FindLastField(anyValue, StringValue, BoolValue, IntegerValue, DoubleValue) is not { } field)
         {
             return (name, "");
         }
@@ -115,14 +115,14 @@ internal static class PushedPoints
         return (name, value);
     }
 
-    private static IEnumerable<ByteString> All(ByteString message, int number) =>
-        Fields(message).Where(field => field.Number == number).Select(field => field.Bytes);
+    private static IEnumerable<ByteString> ReadRepeatedField(ByteString message, int number) =>
+        ReadFields(message).Where(field => field.Number == number).Select(field => field.Bytes);
 
     /// <summary>In Protobuf, the last value of a field or a <c>oneof</c> wins.</summary>
-    private static Field? Last(ByteString message, params int[] numbers) =>
-        Fields(message).Where(field => numbers.Contains(field.Number)).Select(field => (Field?)field).LastOrDefault();
+    private static Field? FindLastField(ByteString message, params int[] numbers) =>
+        ReadFields(message).Where(field => numbers.Contains(field.Number)).Select(field => (Field?)field).LastOrDefault();
 
-    private static IEnumerable<Field> Fields(ByteString message)
+    private static IEnumerable<Field> ReadFields(ByteString message)
     {
         using var input = message.CreateCodedInput();
         for (var tag = input.ReadTag(); tag != 0; tag = input.ReadTag())

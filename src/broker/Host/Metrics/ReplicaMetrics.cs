@@ -35,11 +35,11 @@ internal sealed class ReplicaMetrics(ReplicaHost replicas, MetadataStore metadat
             .OrderBy(replica => replica.TopicPartition.Topic, StringComparer.Ordinal)
             .ThenBy(replica => replica.TopicPartition.Partition)
             .Take(MetricsPage.MaxPartitions);
-        WriteLogs(text, [.. reportedReplicas]);
+        WriteLogMetrics(text, [.. reportedReplicas]);
         text.Gauge("milena_metrics_partitions_left_out", "Replicas on this broker without metrics of their own: they are too many.")
             .Add(Math.Max(0, localReplicas.Count - MetricsPage.MaxPartitions));
-        WriteDisks(text);
-        WriteRepairs(text, localReplicas);
+        WriteDiskMetrics(text);
+        WriteRepairMetrics(text, localReplicas);
     }
 
     private List<LedPartition> FindLedPartitions(MetadataImage image, List<Replica> localReplicas)
@@ -57,7 +57,7 @@ internal sealed class ReplicaMetrics(ReplicaHost replicas, MetadataStore metadat
         return partitions;
     }
 
-    private static void WriteLogs(MetricsText text, IReadOnlyList<Replica> replicas)
+    private static void WriteLogMetrics(MetricsText text, IReadOnlyList<Replica> replicas)
     {
         WriteGaugePerReplica("kafka_log_log_size", "Bytes of a partition's log.", replica => replica.Log.SizeInBytes);
         WriteGaugePerReplica("kafka_log_log_logstartoffset", "The first offset of a partition's log.", replica => replica.Log.LogStartOffset);
@@ -73,7 +73,7 @@ internal sealed class ReplicaMetrics(ReplicaHost replicas, MetadataStore metadat
         }
     }
 
-    private void WriteRepairs(MetricsText text, List<Replica> localReplicas)
+    private void WriteRepairMetrics(MetricsText text, List<Replica> localReplicas)
     {
         var repairs = replicas.Repairs;
         text.Gauge("milena_log_damaged_replicas", "Replicas on this broker that wait for a repair.")
@@ -82,7 +82,7 @@ internal sealed class ReplicaMetrics(ReplicaHost replicas, MetadataStore metadat
         text.Counter("milena_log_scrub_passes_total", "How often the background check has read all logs.").Add(repairs.Scrubber.Passes);
     }
 
-    private void WriteDisks(MetricsText text)
+    private void WriteDiskMetrics(MetricsText text)
     {
         var directories = replicas.LogDirectories;
         text.Gauge("kafka_log_logmanager_offlinelogdirectorycount", "Log directories that have failed.").Add(directories.Offline.Count);

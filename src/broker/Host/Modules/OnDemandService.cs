@@ -15,7 +15,7 @@ namespace Milena.Host.Modules;
 public abstract partial class OnDemandService(NodeContext node, ServicePort port) : INodeService, IServiceEndpoint, IHealthCheck
 {
     /// <summary>The loader, the web server's timer, and the first two service threads.</summary>
-    private const int ThreadsOfLoad = 4;
+    private const int ThreadsNeededToLoad = 4;
 
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
@@ -69,15 +69,15 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
         // A node without a broker exists for its services, and does not see topics appear.
         if (node.Broker is not { } broker || LoadsAtStart || HasWork)
         {
-            var loading = ServeAsync();
+            var loading = StartServerOnBoundPortAsync();
             _loading = loading;
             return loading;
         }
 
         _ = SupervisedLoop.Restarts((error, pause) => NotWatching(node.Log, port.Noun, pause, error))
             .StartThread("milena.port", WatchPort, CancellationToken.None);
-        broker.Metadata.Observe(_ => LoadForWork());
-        LoadForWork();
+        broker.Metadata.Observe(_ => LoadIfWorkTopicExists());
+        LoadIfWorkTopicExists();
         return Task.CompletedTask;
     }
 
@@ -92,7 +92,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
                 return Task.CompletedTask;
             }
 
-            _loading ??= SupervisedLoop.Ends(GiveUp).Start(LoadWhenPossibleAsync, CancellationToken.None);
+            _loading ??= SupervisedLoop.Ends(OnLoadFailed).Start(LoadWhenPossibleAsync, CancellationToken.None);
             return _loading;
         }
     }
@@ -103,11 +103,11 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
         return Task.FromResult(warnings);
     }
 
-    public Task DrainAsync() => EndAsync(DrainServerAsync);
+    public Task DrainAsync() => ShutDownAsync(DrainServerAsync);
 
-    public Task StopAsync() => EndAsync(StopServerAsync);
+    public Task StopAsync() => ShutDownAsync(StopServerAsync);
 
-    public Task KillAsync() => EndAsync(KillServerAsync);
+    public Task KillAsync() => ShutDownAsync(KillServerAsync);
 
     /// <summary>Called again only if it has met a shortage, and after <see cref="StopServerAsync"/>.</summary>
     /// <param name="listen">A server that binds it takes over the sockets of the port.</param>
@@ -146,7 +146,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
         }
     }
 
-    private void LoadForWork()
+    private void LoadIfWorkTopicExists()
     {
         if (_loading is null && HasWork)
         {
@@ -184,7 +184,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
             return "File descriptors are short.";
         }
 
-        if (!OwnThreads.CanStart(ThreadsOfLoad))
+        if (!OwnThreads.CanStart(ThreadsNeededToLoad))
         {
             return "Threads are short: see ulimit -u, or the pids limit of the container.";
         }
@@ -203,7 +203,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
             }
 
             // Loading takes long without a pause, so it gets a thread: the broker needs those of the pool.
-            await OwnThreads.Run(ServeAsync).Unwrap();
+            await OwnThreads.Run(StartServerOnBoundPortAsync).Unwrap();
             return null;
         }
         catch (Exception error) when (error.IsShortage())
@@ -221,14 +221,14 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
         _hasServer = false;
     }
 
-    private void GiveUp(Exception error)
+    private void OnLoadFailed(Exception error)
     {
         Address = null;
         _failure = error.Message;
         NotLoaded(node.Log, port.Noun, error);
     }
 
-    private async Task ServeAsync()
+    private async Task StartServerOnBoundPortAsync()
     {
         var ready = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _hasServer = true;
@@ -247,7 +247,7 @@ public abstract partial class OnDemandService(NodeContext node, ServicePort port
         }
     }
 
-    private async Task EndAsync(Func<Task> endServer)
+    private async Task ShutDownAsync(Func<Task> endServer)
     {
         lock (_gate)
         {

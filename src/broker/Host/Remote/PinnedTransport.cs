@@ -18,7 +18,7 @@ internal sealed class PinnedTransport(ITransport inner, NodeTerminator terminato
         {
             var request = new MetadataRequest { Topics = [], AllowAutoTopicCreation = false };
             using var response = await connection.AskAsync<MetadataResponse>(ApiKey.Metadata, request, timeout, cancellation);
-            Check($"{host}:{port}", response.Message.ClusterId);
+            PinOrVerifyClusterId($"{host}:{port}", response.Message.ClusterId);
             return connection;
         }
         catch (NotSupportedException e)
@@ -36,7 +36,7 @@ internal sealed class PinnedTransport(ITransport inner, NodeTerminator terminato
     /// <summary>Does nothing: all clients of the node share this transport, and each closes its own connections.</summary>
     public ValueTask DisposeAsync() => ValueTask.CompletedTask;
 
-    private void Check(string address, string? clusterId)
+    private void PinOrVerifyClusterId(string address, string? clusterId)
     {
         if (clusterId is null)
         {

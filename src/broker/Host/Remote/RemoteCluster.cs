@@ -65,7 +65,7 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
     /// <summary>Waits for the cluster without a limit, because its nodes may start later than this one.</summary>
     public async Task StartAsync(CancellationToken stopping)
     {
-        while (await CheckAsync(stopping) is { } error)
+        while (await ProbeClusterAsync(stopping) is { } error)
         {
             if (error.Code is ErrorCode.SaslAuthenticationFailed or ErrorCode.UnsupportedSaslMechanism)
             {
@@ -76,7 +76,7 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
             await Task.Delay(CheckInterval, _time, stopping);
         }
 
-        _watching = SupervisedLoop.Restarts((error, _) => IsUnreachable(_log, _settings.Servers, error.Message)).Start(WatchAsync, _stopping.Token);
+        _watching = SupervisedLoop.Restarts((error, _) => IsUnreachable(_log, _settings.Servers, error.Message)).Start(MonitorConnectivityAsync, _stopping.Token);
     }
 
     public async Task StopAsync()
@@ -97,17 +97,17 @@ internal sealed partial class RemoteCluster : IClusterAccess, INodeService
         _stopping.Dispose();
     }
 
-    private async Task WatchAsync()
+    private async Task MonitorConnectivityAsync()
     {
         while (true)
         {
             await Task.Delay(CheckInterval, _time, _stopping.Token);
-            await CheckAsync(_stopping.Token);
+            await ProbeClusterAsync(_stopping.Token);
         }
     }
 
     /// <returns>Null if the cluster responds.</returns>
-    private async Task<ClientException?> CheckAsync(CancellationToken cancellation)
+    private async Task<ClientException?> ProbeClusterAsync(CancellationToken cancellation)
     {
         try
         {

@@ -16,7 +16,7 @@ public sealed class RemoteSettings
 
     private const string BootstrapServers = "bootstrap.servers";
 
-    private static readonly KnownKeys Known = new(
+    private static readonly KnownKeys KnownClientKeys = new(
         [BootstrapServers, RegistryUrl, ConnectUrl, SqlUrl, "basic.auth.credentials.source", "basic.auth.user.info", .. ClientKeys.Security])
     {
         WithoutEffect = new(ClientKeys.All),
@@ -29,7 +29,7 @@ public sealed class RemoteSettings
     private RemoteSettings(Dictionary<string, string> settings)
     {
         _settings = settings;
-        Servers = string.Join(',', SettingDefinition.SplitList(Find(BootstrapServers) ?? "").Select(ParseBroker));
+        Servers = string.Join(',', SettingDefinition.SplitList(FindSetting(BootstrapServers) ?? "").Select(ParseBroker));
         if (Servers.Length == 0)
         {
             throw new StartupException(
@@ -37,7 +37,7 @@ public sealed class RemoteSettings
                     + $"or --client-config with a file that has {BootstrapServers}.");
         }
 
-        var security = SecurityOptions.From(Find);
+        var security = SecurityOptions.From(FindSetting);
         Security = new ClientSecurity(security);
         if (security.Tls is { } tls)
         {
@@ -45,7 +45,7 @@ public sealed class RemoteSettings
             _trusted = new CertificateStores(tls, TimeProvider.System).Current.Trusted;
         }
 
-        _urls = new[] { RegistryUrl, ConnectUrl, SqlUrl }.Where(key => Find(key) is not null).ToDictionary(key => key, ParseUrl);
+        _urls = new[] { RegistryUrl, ConnectUrl, SqlUrl }.Where(key => FindSetting(key) is not null).ToDictionary(key => key, ParseUrl);
     }
 
     public string Servers { get; }
@@ -56,20 +56,20 @@ public sealed class RemoteSettings
     public Uri? UrlOf(string key) => _urls.GetValueOrDefault(key);
 
     /// <summary>For requests to those services, with the login in <c>basic.auth.user.info</c>. The caller disposes it.</summary>
-    public HttpMessageHandler CreateHandler() => new BasicLoginHandler(Find("basic.auth.user.info"), _trusted);
+    public HttpMessageHandler CreateHandler() => new BasicLoginHandler(FindSetting("basic.auth.user.info"), _trusted);
 
     /// <exception cref="StartupException">The address is missing, a value does not fit, or a setting needs a broker.</exception>
     internal static RemoteSettings Read(GivenSettings given)
     {
-        RejectWhatNeedsBroker(given);
+        RejectBrokerOnlySettings(given);
         var file = given.Own.GetValueOrDefault(NodeKeys.ClientConfig);
         var settings = string.IsNullOrEmpty(file) ? [] : ReadFile(file, given.Warnings);
-        foreach (var key in OwnKeys(given))
+        foreach (var key in GetClientKeys(given))
         {
             settings[key[NodeKeys.Client.Prefix.Length..]] = given.Own[key];
         }
 
-        given.Warnings.AddRange(settings.Keys.Select(Check).OfType<string>());
+        given.Warnings.AddRange(settings.Keys.Select(FindKeyWarning).OfType<string>());
         if (given.Own.ContainsKey(NodeKeys.Join))
         {
             given.Warnings.Add($"{NodeKeys.Join} has no effect without the role '{NodeRoles.Broker}': this node is a client of its cluster.");
@@ -92,7 +92,7 @@ public sealed class RemoteSettings
     /// <exception cref="StartupException">The node has client settings and no roles, and would start a cluster of its own.</exception>
     internal static void CheckOnBroker(GivenSettings given)
     {
-        foreach (var key in OwnKeys(given).Concat(given.Own.Keys.Where(key => key == NodeKeys.ClientConfig)))
+        foreach (var key in GetClientKeys(given).Concat(given.Own.Keys.Where(key => key == NodeKeys.ClientConfig)))
         {
             if (!given.Own.ContainsKey(NodeKeys.Roles))
             {
@@ -116,7 +116,7 @@ public sealed class RemoteSettings
         return broker;
     }
 
-    private static string? Check(string key)
+    private static string? FindKeyWarning(string key)
     {
         // A Connect worker's file is easily taken for a client's, and the node would then join the default group.
         if (key is "group.id" or "config.storage.topic" or "offset.storage.topic" or "status.storage.topic")
@@ -124,14 +124,14 @@ public sealed class RemoteSettings
             return $"The client setting {key} has no effect. For Connect, use --set connect.{key}=VALUE.";
         }
 
-        return Known.Check(key);
+        return KnownClientKeys.Check(key);
     }
 
-    private static IEnumerable<string> OwnKeys(GivenSettings given) =>
+    private static IEnumerable<string> GetClientKeys(GivenSettings given) =>
         given.Own.Keys.Where(key => key.StartsWith(NodeKeys.Client.Prefix, StringComparison.Ordinal));
 
     /// <summary>Ignoring these would leave a service less protected than its operator believes.</summary>
-    private static void RejectWhatNeedsBroker(GivenSettings given)
+    private static void RejectBrokerOnlySettings(GivenSettings given)
     {
         if (!string.IsNullOrWhiteSpace(given.Kafka.GetValueOrDefault("authorizer.class.name")))
         {
@@ -165,12 +165,12 @@ public sealed class RemoteSettings
         }
     }
 
-    private string? Find(string key) => _settings.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;
+    private string? FindSetting(string key) => _settings.GetValueOrDefault(key) is { Length: > 0 } value ? value : null;
 
     /// <remarks>The error leaves the value out, because it may have a password in it.</remarks>
     private Uri ParseUrl(string key)
     {
-        if (Find(key) is not { } text || TryParseBaseUrl(text) is not { Scheme: "http" or "https", UserInfo: "" } url)
+        if (FindSetting(key) is not { } text || TryParseBaseUrl(text) is not { Scheme: "http" or "https", UserInfo: "" } url)
         {
             throw new FormatException($"{key} must be one URL with http or https and without a user.");
         }

@@ -22,14 +22,14 @@ internal static class BrokerSecurity
     /// <exception cref="StartupException">Other brokers would not let this one in: a setting is missing, or not understood.</exception>
     public static ClientSecurity? Of(NodeConfiguration configuration)
     {
-        var listener = ListenerOf(configuration);
+        var listener = FindInterBrokerListener(configuration);
         if (listener is null || listener.SecurityProtocol == PlaintextProtocol)
         {
             return null;
         }
 
-        var mechanism = MechanismOf(configuration);
-        string? FindSetting(string name) => FindFor(configuration, listener, mechanism, name);
+        var mechanism = GetInterBrokerMechanism(configuration);
+        string? FindSetting(string name) => FindListenerSetting(configuration, listener, mechanism, name);
         try
         {
             var tls = listener.HasTls ? TlsOptions.From(FindSetting) : null;
@@ -50,14 +50,14 @@ internal static class BrokerSecurity
     }
 
     /// <returns>Null where brokers do not log in by PLAIN, or a setting for that is missing.</returns>
-    public static BrokerLogin? PlainLoginOf(NodeConfiguration configuration)
+    public static BrokerLogin? FindPlainLogin(NodeConfiguration configuration)
     {
-        if (ListenerOf(configuration) is not { HasSasl: true } listener || MechanismOf(configuration) != PlainMechanism)
+        if (FindInterBrokerListener(configuration) is not { HasSasl: true } listener || GetInterBrokerMechanism(configuration) != PlainMechanism)
         {
             return null;
         }
 
-        var jaasConfig = FindFor(configuration, listener, PlainMechanism, "sasl.jaas.config") ?? "";
+        var jaasConfig = FindListenerSetting(configuration, listener, PlainMechanism, "sasl.jaas.config") ?? "";
         var options = SaslOptions.OptionsOf(jaasConfig);
         var user = options.GetValueOrDefault("username");
         var password = options.GetValueOrDefault("password");
@@ -69,15 +69,15 @@ internal static class BrokerSecurity
         return new BrokerLogin(listener.Name, user, password);
     }
 
-    private static string MechanismOf(NodeConfiguration configuration) => configuration.Kafka.GetString("sasl.mechanism.inter.broker.protocol");
+    private static string GetInterBrokerMechanism(NodeConfiguration configuration) => configuration.Kafka.GetString("sasl.mechanism.inter.broker.protocol");
 
-    private static string? FindFor(NodeConfiguration configuration, Listener listener, string mechanism, string name) =>
+    private static string? FindListenerSetting(NodeConfiguration configuration, Listener listener, string mechanism, string name) =>
         configuration.Kafka.FindSet(ListenerSettings.NameOf(listener.Name, name, mechanism))
         ?? configuration.Kafka.FindSet(ListenerSettings.NameOf(listener.Name, name))
         ?? configuration.Kafka.FindSet(name);
 
     /// <summary>The listener of this node that other brokers use; null where it has none of that name.</summary>
-    public static Listener? ListenerOf(NodeConfiguration configuration)
+    public static Listener? FindInterBrokerListener(NodeConfiguration configuration)
     {
         var name = configuration.Kafka.Find("inter.broker.listener.name");
         if (string.IsNullOrEmpty(name))

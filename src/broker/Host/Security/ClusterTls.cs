@@ -32,7 +32,7 @@ internal sealed class ClusterTls
             return null;
         }
 
-        var listener = BrokerSecurity.ListenerOf(configuration)?.Name;
+        var listener = BrokerSecurity.FindInterBrokerListener(configuration)?.Name;
         try
         {
             var options = TlsOptions.From(name => FindTlsSetting(configuration.Kafka, listener, name));
@@ -69,7 +69,7 @@ internal sealed class ClusterTls
         {
             if (isServer)
             {
-                return await AcceptAsync(plain, cancellation);
+                return await AuthenticateAsServerAsync(plain, cancellation);
             }
 
             return await ClientTls.OpenAsync(plain, host, _stores, cancellation);
@@ -108,7 +108,7 @@ internal sealed class ClusterTls
         return error is null;
     }
 
-    private async Task<Stream> AcceptAsync(Stream plain, CancellationToken cancellation)
+    private async Task<Stream> AuthenticateAsServerAsync(Stream plain, CancellationToken cancellation)
     {
         string? error = null;
         var certificates = _stores.Current;

@@ -26,14 +26,14 @@ internal sealed class HttpLogins(
     public const string ByCertificate = "SSL";
 
     /// <summary>The authentication scheme of in-process clients. Their tokens are known only inside this process.</summary>
-    private const string OwnScheme = "Milena";
+    private const string InProcessScheme = "Milena";
 
     private const int TokenBytes = 32;
 
     private static readonly TimeSpan LogInterval = TimeSpan.FromMinutes(1);
-    private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
 
-    private readonly ConcurrentDictionary<string, Requester> _own = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, Requester> _inProcessTokens = new(StringComparer.Ordinal);
     private readonly Lock _gate = new();
     private long? _reportedAt;
     private int _failures;
@@ -55,17 +55,17 @@ internal sealed class HttpLogins(
     public string Issue(Requester requester)
     {
         var token = Convert.ToHexString(RandomNumberGenerator.GetBytes(TokenBytes));
-        _own[token] = requester;
-        return $"{OwnScheme} {token}";
+        _inProcessTokens[token] = requester;
+        return $"{InProcessScheme} {token}";
     }
 
     /// <param name="authorization">As <see cref="Issue"/> has returned it.</param>
-    public void Forget(string authorization) => _own.TryRemove(authorization[(OwnScheme.Length + 1)..], out _);
+    public void Forget(string authorization) => _inProcessTokens.TryRemove(authorization[(InProcessScheme.Length + 1)..], out _);
 
     public async ValueTask<HttpCaller?> LogInAsync(string? authorization, X509Certificate2? certificate, string host, CancellationToken cancellation)
     {
         var (scheme, value) = SplitAuthorization(authorization);
-        if (scheme == OwnScheme && _own.TryGetValue(value, out var requester))
+        if (scheme == InProcessScheme && _inProcessTokens.TryGetValue(value, out var requester))
         {
             // Services are not authorized again: they send only requests that their own clients are allowed to make.
             var isService = requester.Principal.Type == Principal.ServiceType;
@@ -90,7 +90,7 @@ internal sealed class HttpLogins(
         (Principal? Principal, string? Error) login;
         if (authorization is null)
         {
-            login = Validate(certificate!);
+            login = AuthenticateCertificate(certificate!);
         }
         else
         {
@@ -147,7 +147,7 @@ internal sealed class HttpLogins(
     private static string GetMechanismName(string scheme) =>
         Array.Find([Basic, Bearer], known => known.Equals(scheme, StringComparison.OrdinalIgnoreCase)) ?? "unknown";
 
-    private (Principal? Principal, string? Error) Validate(X509Certificate2 certificate)
+    private (Principal? Principal, string? Error) AuthenticateCertificate(X509Certificate2 certificate)
     {
         if (Certificates!(certificate) is not { } user)
         {
@@ -162,21 +162,21 @@ internal sealed class HttpLogins(
     {
         if (passwords is not null && scheme.Equals(Basic, StringComparison.OrdinalIgnoreCase))
         {
-            return await ValidateAsync(passwords, value, cancellation);
+            return await AuthenticateBasicAsync(passwords, value, cancellation);
         }
 
         if (tokens is not null && scheme.Equals(Bearer, StringComparison.OrdinalIgnoreCase))
         {
-            return await ValidateAsync(tokens, value, cancellation);
+            return await AuthenticateBearerAsync(tokens, value, cancellation);
         }
 
         return (null, "it does not authenticate by a scheme of milena.http.authentication");
     }
 
-    private static async ValueTask<(Principal? Principal, string? Error)> ValidateAsync(
+    private static async ValueTask<(Principal? Principal, string? Error)> AuthenticateBasicAsync(
         IPasswords passwords, string value, CancellationToken cancellation)
     {
-        if (!TryRead(value, out var user, out var password))
+        if (!TryParseBasicCredentials(value, out var user, out var password))
         {
             return (null, "its Basic credentials cannot be read: they are a name, a colon and a password in UTF-8 and Base64");
         }
@@ -189,7 +189,7 @@ internal sealed class HttpLogins(
         return (Principal.User(user), null);
     }
 
-    private static async ValueTask<(Principal? Principal, string? Error)> ValidateAsync(ITokens tokens, string value, CancellationToken cancellation)
+    private static async ValueTask<(Principal? Principal, string? Error)> AuthenticateBearerAsync(ITokens tokens, string value, CancellationToken cancellation)
     {
         if (value.Length > LoginLimits.MessageBytes)
         {
@@ -200,7 +200,7 @@ internal sealed class HttpLogins(
         return (result.Principal, result.Wrong);
     }
 
-    private static bool TryRead(string value, [NotNullWhen(true)] out string? user, [NotNullWhen(true)] out string? password)
+    private static bool TryParseBasicCredentials(string value, [NotNullWhen(true)] out string? user, [NotNullWhen(true)] out string? password)
     {
         user = null;
         password = null;
@@ -213,7 +213,7 @@ internal sealed class HttpLogins(
         try
         {
             // A password may have colons.
-            var parts = Strict.GetString(bytes, 0, length).Split(':', 2);
+            var parts = StrictUtf8.GetString(bytes, 0, length).Split(':', 2);
             if (parts is not [{ Length: > 0 } name, { Length: > 0 } secret])
             {
                 return false;

@@ -16,12 +16,12 @@ public sealed class MirrorAuthorizer(IAuthorizer rules, MetadataStore metadata, 
     private static readonly Principal Supervisor = Principal.Service(ServiceName);
 
     public bool IsAllowed(Principal principal, string host, Operation operation, Resource resource) =>
-        IsNeeded(principal, operation, resource) || rules.IsAllowed(principal, host, operation, resource);
+        IsNeededByMirrors(principal, operation, resource) || rules.IsAllowed(principal, host, operation, resource);
 
     public bool IsAllowedOnAny(Principal principal, string host, Operation operation, ResourceType type) =>
-        IsNeeded(principal, operation, new Resource(type, "")) || rules.IsAllowedOnAny(principal, host, operation, type);
+        IsNeededByMirrors(principal, operation, new Resource(type, "")) || rules.IsAllowedOnAny(principal, host, operation, type);
 
-    private bool IsNeeded(Principal principal, Operation operation, Resource resource)
+    private bool IsNeededByMirrors(Principal principal, Operation operation, Resource resource)
     {
         if (principal != Supervisor || metadata.Current.Mirrors is not { IsEmpty: false } mirrors)
         {

@@ -10,7 +10,7 @@ namespace Milena.Host;
 internal static class NodeAuthorizer
 {
     /// <summary>Kafka's authorizer classes for KRaft and ZooKeeper. They all decide like the built-in authorizer.</summary>
-    private static readonly string[] Known =
+    private static readonly string[] KnownClassNames =
         [
             "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
             "kafka.security.authorizer.AclAuthorizer",
@@ -28,9 +28,9 @@ internal static class NodeAuthorizer
             return AllowAllAuthorizer.Instance;
         }
 
-        if (!Known.Contains(name))
+        if (!KnownClassNames.Contains(name))
         {
-            throw new StartupException($"'{name}' is no value for authorizer.class.name: the one that is built in is {Known[0]}.");
+            throw new StartupException($"'{name}' is no value for authorizer.class.name: the one that is built in is {KnownClassNames[0]}.");
         }
 
         var superUsers = AccessPolicy.SuperUsersIn(settings.GetString(AccessPolicy.SuperUsersSetting));

@@ -26,17 +26,17 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
     private void CheckClusterAddresses()
     {
         var hasPlainCluster = configuration is { Remote: null, ClusterTls: false };
-        if (hasPlainCluster && IsReachable(configuration.ClusterListen))
+        if (hasPlainCluster && IsReachableRemotely(configuration.ClusterListen))
         {
-            Warn(
+            WarnOrReject(
                 $"the address for other nodes, {configuration.ClusterListen}, lets in every node, and every client over Akka remoting",
                 $"set {NodeKeys.ClusterTls}=true, or let it listen on 127.0.0.1");
         }
 
         // By default the quorum is at the host of the address above.
-        if (hasPlainCluster && configuration.QuorumListen is { } quorum && IsReachable(quorum))
+        if (hasPlainCluster && configuration.QuorumListen is { } quorum && IsReachableRemotely(quorum))
         {
-            Warn(
+            WarnOrReject(
                 $"the metadata quorum at {quorum} gives every client the cluster's metadata, with the credentials of its users",
                 $"set {NodeKeys.ClusterTls}=true, or let it listen on 127.0.0.1");
         }
@@ -44,9 +44,9 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
 
     private void CheckMetricsAddress()
     {
-        if (configuration.MetricsListen is { } metrics && IsReachable(metrics))
+        if (configuration.MetricsListen is { } metrics && IsReachableRemotely(metrics))
         {
-            Warn(
+            WarnOrReject(
                 $"every client at {metrics} (metrics) can drain this node, and reads the names of all topics and groups",
                 "let it listen on 127.0.0.1, behind a proxy that lets in GET /metrics and GET /health alone");
         }
@@ -80,19 +80,19 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
                     + "Let brokers authenticate to each other by SCRAM or PLAIN, or switch these services off with --roles.");
         }
 
-        Warn(
+        WarnOrReject(
             $"clients over HTTP ({names}) have the permissions of this node at the other brokers, whatever the ACLs say",
             "let brokers authenticate to each other by SCRAM, or switch these services off with --roles");
     }
 
     /// <summary>A service can identify itself to other brokers only over a password login (ClientSecurity.As).</summary>
     private bool CanForwardIdentity() =>
-        BrokerSecurity.ListenerOf(configuration) is { HasSasl: true }
+        BrokerSecurity.FindInterBrokerListener(configuration) is { HasSasl: true }
         && configuration.Kafka.GetString("sasl.mechanism.inter.broker.protocol") != "OAUTHBEARER";
 
     private void CheckServicePorts(ClientCertificates certificates)
     {
-        var reachable = configuration.OpenPorts.Where(open => IsReachable(open.Address)).ToList();
+        var reachable = configuration.OpenPorts.Where(open => IsReachableRemotely(open.Address)).ToList();
         var requiresLogin = configuration.Http.Authentication.Count > 0 || certificates == ClientCertificates.Required;
         if (requiresLogin)
         {
@@ -106,29 +106,29 @@ internal sealed class OpenAddresses(NodeConfiguration configuration, ILogger log
             .ToList();
         if (httpAddresses.Count > 0)
         {
-            Warn($"HTTP lets in every client at {string.Join(", ", httpAddresses)}", remedy);
+            WarnOrReject($"HTTP lets in every client at {string.Join(", ", httpAddresses)}", remedy);
         }
 
         foreach (var (port, address) in reachable.Where(open => !open.Port.IsHttp))
         {
-            Warn($"the {port.Noun} at {address} lets in every client", remedy);
+            WarnOrReject($"the {port.Noun} at {address} lets in every client", remedy);
         }
     }
 
     /// <exception cref="StartupException">The listener is open although that is forbidden.</exception>
     public void Check(Listener listener)
     {
-        if (IsReachable(listener.Bind))
+        if (IsReachableRemotely(listener.Bind))
         {
-            Warn(
+            WarnOrReject(
                 $"the listener {listener.Name} at {listener.Bind} lets in every client",
                 "give it the protocol SASL_SSL in listener.security.protocol.map, or let it listen on 127.0.0.1");
         }
     }
 
-    private static bool IsReachable(HostPort address) => !IPAddress.IsLoopback(address.ToEndPoint().Address);
+    private static bool IsReachableRemotely(HostPort address) => !IPAddress.IsLoopback(address.ToEndPoint().Address);
 
-    private void Warn(string exposure, string remedy)
+    private void WarnOrReject(string exposure, string remedy)
     {
         if (!configuration.AllowOpenListeners)
         {

@@ -23,7 +23,7 @@ public sealed class SchedulerAuthorizer(IAuthorizer rules, MetadataStore metadat
 
     public bool IsAllowed(Principal principal, string host, Operation operation, Resource resource)
     {
-        if (principal == Scheduler && IsNeeded(operation, resource))
+        if (principal == Scheduler && IsNeededByScheduler(operation, resource))
         {
             return true;
         }
@@ -33,7 +33,7 @@ public sealed class SchedulerAuthorizer(IAuthorizer rules, MetadataStore metadat
             return false;
         }
 
-        var target = TargetOf(operation, resource);
+        var target = FindScheduleTarget(operation, resource);
         return target is null || rules.IsAllowed(principal, host, operation, Resource.Topic(target));
     }
 
@@ -41,7 +41,7 @@ public sealed class SchedulerAuthorizer(IAuthorizer rules, MetadataStore metadat
         rules.IsAllowedOnAny(principal, host, operation, type);
 
     /// <returns>Null unless this is a write to a schedule topic.</returns>
-    private string? TargetOf(Operation operation, Resource resource)
+    private string? FindScheduleTarget(Operation operation, Resource resource)
     {
         if (operation != Operation.Write || resource.Type != ResourceType.Topic)
         {
@@ -51,7 +51,7 @@ public sealed class SchedulerAuthorizer(IAuthorizer rules, MetadataStore metadat
         return _topics.TargetsIn(metadata.Current).GetValueOrDefault(resource.Name);
     }
 
-    private bool IsNeeded(Operation operation, Resource resource)
+    private bool IsNeededByScheduler(Operation operation, Resource resource)
     {
         var targets = _topics.TargetsIn(metadata.Current);
         if (targets.Count == 0)

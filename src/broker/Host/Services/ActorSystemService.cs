@@ -20,7 +20,7 @@ internal sealed class ActorSystemService(ActorSystem system, NodeTerminator term
 
     public Task StartAsync(CancellationToken stopping)
     {
-        _ = WatchAsync();
+        _ = WatchTerminationAsync();
         return Task.CompletedTask;
     }
 
@@ -29,7 +29,7 @@ internal sealed class ActorSystemService(ActorSystem system, NodeTerminator term
         // The system is already shutting down, so this node was downed. That also explains a service that failed to start: no actor starts then.
         if (CoordinatedShutdown.Get(system).ShutdownReason is not null)
         {
-            HasBeenDowned();
+            RestartDownedNode();
         }
 
         _isStopping = true;
@@ -52,14 +52,14 @@ internal sealed class ActorSystemService(ActorSystem system, NodeTerminator term
     }
 
     /// <summary>Akka ends the actor system when a node learns that it was downed, for example after losing its connection to the others.</summary>
-    private async Task WatchAsync()
+    private async Task WatchTerminationAsync()
     {
         await system.WhenTerminated;
         if (!_isStopping)
         {
-            HasBeenDowned();
+            RestartDownedNode();
         }
     }
 
-    private void HasBeenDowned() => terminator.StartAgain("the others have downed this node");
+    private void RestartDownedNode() => terminator.StartAgain("the others have downed this node");
 }

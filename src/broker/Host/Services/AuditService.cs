@@ -53,23 +53,23 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
     public Task StartAsync(CancellationToken stopping)
     {
         _writing = SupervisedLoop.Restarts((error, _) => NodeLog.AuditWaits(log, trail.Topic, error.Message))
-            .WithBackoff(MinBackoff, MaxBackoff, time).Start(WriteAllAsync, _killed.Token);
+            .WithBackoff(MinBackoff, MaxBackoff, time).Start(RunWriteLoopAsync, _killed.Token);
         return Task.CompletedTask;
     }
 
     public async Task StopAsync()
     {
         await hangUp();
-        await EndAsync();
+        await StopWriteLoopAsync();
     }
 
     public async Task KillAsync()
     {
         await _killed.CancelAsync();
-        await EndAsync();
+        await StopWriteLoopAsync();
     }
 
-    private async Task EndAsync()
+    private async Task StopWriteLoopAsync()
     {
         trail.End();
         _killed.CancelAfter(StopTimeout);
@@ -79,7 +79,7 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
         _killed.Dispose();
     }
 
-    private async Task WriteAllAsync()
+    private async Task RunWriteLoopAsync()
     {
         await using var client = connect();
         // One request at a time keeps the order. The timeout is short enough to log the reason soon, and to create a deleted topic again.
@@ -94,11 +94,11 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
                 {
                     if (!topicExists)
                     {
-                        await CreateTopicAsync(client);
+                        await EnsureTopicExistsAsync(client);
                         topicExists = true;
                     }
 
-                    await WriteWaitingAsync(producer);
+                    await WritePendingEventsAsync(producer);
                     backoff = MinBackoff;
                     ReportDropped(_failure ?? "They come faster than they can be written.", isUrgent: _failure is not null);
                     _failure = null;
@@ -108,7 +108,7 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
                     // The topic may have been deleted.
                     topicExists = false;
                     RecordWriteFailure(e);
-                    await PauseAsync(backoff);
+                    await WaitBeforeRetryAsync(backoff);
                     backoff = backoff * 2 < MaxBackoff ? backoff * 2 : MaxBackoff;
                 }
             }
@@ -127,7 +127,7 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
 
     private void RecordWriteFailure(ClientException error)
     {
-        if (_failure is null && IsDue(_waitingReportedAt))
+        if (_failure is null && IsLogLineDue(_waitingReportedAt))
         {
             _waitingReportedAt = time.GetTimestamp();
             NodeLog.AuditWaits(log, trail.Topic, error.Message);
@@ -138,7 +138,7 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
     }
 
     /// <exception cref="ClientException">Some events were not written. Those that may be written later are kept, in their order.</exception>
-    private async Task WriteWaitingAsync(Producer producer)
+    private async Task WritePendingEventsAsync(Producer producer)
     {
         while (_unwritten.Count < MaxConcurrency && trail.Waiting.TryRead(out var auditEvent))
         {
@@ -173,7 +173,7 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
             Code: ErrorCode.MessageTooLarge or ErrorCode.RecordListTooLarge or ErrorCode.InvalidRecord or ErrorCode.InvalidTimestamp
         };
 
-    private async Task CreateTopicAsync(MilenaClient client)
+    private async Task EnsureTopicExistsAsync(MilenaClient client)
     {
         var description = await client.Admin.DescribeTopicsAsync([trail.Topic], cancellation: _killed.Token);
         if (description.Errors.Count == 0)
@@ -198,7 +198,7 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
     }
 
     /// <summary>A node that begins to stop does not wait for the end of a long pause.</summary>
-    private async Task PauseAsync(TimeSpan pause)
+    private async Task WaitBeforeRetryAsync(TimeSpan pause)
     {
         if (_stopping.IsCancellationRequested)
         {
@@ -211,7 +211,7 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
     }
 
     /// <summary>Whether a log line is due. Each kind of line is written at most once a minute.</summary>
-    private bool IsDue(long? reportedAt) => reportedAt is not { } reported || time.GetElapsedTime(reported) >= MaxBackoff;
+    private bool IsLogLineDue(long? reportedAt) => reportedAt is not { } reported || time.GetElapsedTime(reported) >= MaxBackoff;
 
     /// <param name="isUrgent">
     /// True to log at once, because this is the last chance to give the reason: the problem is over, or the node is ending.
@@ -224,7 +224,7 @@ internal sealed class AuditService(AuditTrail trail, string clusterId, Func<Mile
             return;
         }
 
-        if (isUrgent || IsDue(_droppedReportedAt))
+        if (isUrgent || IsLogLineDue(_droppedReportedAt))
         {
             NodeLog.AuditDropped(log, dropped - _droppedInLog, reason);
             _droppedReportedAt = time.GetTimestamp();

@@ -26,12 +26,12 @@ internal sealed class GroupCoordinatorsService(
     /// <summary>The actors end with their system.</summary>
     public Task StartAsync(CancellationToken stopping)
     {
-        var manager = system.ActorOf(CoordinatorManager.Props(Kind(), replicas.Directory, coordinators), "group-coordinators");
-        metadata.Observe(change => ForgetOffsets(manager, change.DeletedTopics));
+        var manager = system.ActorOf(CoordinatorManager.Props(CreateCoordinatorKind(), replicas.Directory, coordinators), "group-coordinators");
+        metadata.Observe(change => PurgeOffsetsOfDeletedTopics(manager, change.DeletedTopics));
         return Task.CompletedTask;
     }
 
-    private CoordinatorActor.Kind Kind()
+    private CoordinatorActor.Kind CreateCoordinatorKind()
     {
         var groupSettings = GroupSettings.From(settings);
         var codec = (CompressionCodec)settings.GetInt("offsets.topic.compression.codec");
@@ -46,7 +46,7 @@ internal sealed class GroupCoordinatorsService(
         };
     }
 
-    private static void ForgetOffsets(IActorRef manager, IReadOnlyCollection<TopicImage> deleted)
+    private static void PurgeOffsetsOfDeletedTopics(IActorRef manager, IReadOnlyCollection<TopicImage> deleted)
     {
         if (deleted.Count > 0)
         {

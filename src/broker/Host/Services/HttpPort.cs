@@ -27,7 +27,7 @@ internal sealed partial class HttpPort(ServicePort port, ServiceAddress? listen,
         }
         catch (SocketException e)
         {
-            throw Taken(e);
+            throw CreateBindError(e);
         }
     }
 
@@ -57,7 +57,7 @@ internal sealed partial class HttpPort(ServicePort port, ServiceAddress? listen,
         }
         catch (SocketException e)
         {
-            throw Taken(e);
+            throw CreateBindError(e);
         }
     }
 
@@ -69,7 +69,7 @@ internal sealed partial class HttpPort(ServicePort port, ServiceAddress? listen,
 
     private static bool IsWildcard(IPAddress address) => address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
 
-    private StartupException Taken(Exception cause) =>
+    private StartupException CreateBindError(Exception cause) =>
         new($"Cannot listen on {listen!.Address} for the {port.Noun}: {cause.Message.TrimEnd('.')}. "
             + $"Choose another address with {port.Option}, or '{port.Option} {ServiceAddress.None}'.");
 

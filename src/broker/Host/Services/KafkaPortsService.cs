@@ -89,7 +89,7 @@ internal sealed class KafkaPortsService(
             .Split(';', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
         return new LoginMechanisms(broker.Metadata, authorizer, time, logger, IsBrokerUser)
         {
-            Brokers = BrokerSecurity.PlainLoginOf(configuration),
+            Brokers = BrokerSecurity.FindPlainLogin(configuration),
             Directory = directory,
             Settings = configuration.Kafka,
             Delegated = TokenHandlers.TokensOf(broker),

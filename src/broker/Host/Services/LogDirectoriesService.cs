@@ -20,12 +20,12 @@ internal sealed class LogDirectoriesService(DataDirectories directories, Replica
 
     public Task StartAsync(CancellationToken stopping)
     {
-        directories.Logs.Failed += OnFailed;
+        directories.Logs.Failed += OnDirectoryFailed;
         return Task.CompletedTask;
     }
 
     /// <summary>The logs of all partitions are open. Only then may the directories be marked as cleanly closed.</summary>
-    public void LogsAreLoaded() => _areLogsLoaded = true;
+    public void MarkLogsLoaded() => _areLogsLoaded = true;
 
     public Task StopAsync()
     {
@@ -50,15 +50,15 @@ internal sealed class LogDirectoriesService(DataDirectories directories, Replica
         return Task.CompletedTask;
     }
 
-    private void OnFailed(string path, Exception error)
+    private void OnDirectoryFailed(string path, Exception error)
     {
         if (path == directories.Metadata.FullPath)
         {
-            terminator.Fail($"The disk under {path}, which holds the metadata log, failed: {Advice(error)}", error);
+            terminator.Fail($"The disk under {path}, which holds the metadata log, failed: {FormatRepairAdvice(error)}", error);
         }
         else if (directories.Logs.AllOffline)
         {
-            _ = EndWithoutDirectoriesAsync(path, error);
+            _ = HandOverAndTerminateAsync(path, error);
         }
         else
         {
@@ -67,12 +67,12 @@ internal sealed class LogDirectoriesService(DataDirectories directories, Replica
     }
 
     /// <summary>The node has nothing left to serve. Other brokers take over its partitions first, if the controller can be notified.</summary>
-    private async Task EndWithoutDirectoriesAsync(string path, Exception error)
+    private async Task HandOverAndTerminateAsync(string path, Exception error)
     {
         await lifecycle.LeaveAsync(lifecycle.HandOverTimeout);
-        terminator.Fail($"The disk under {path}, the last log directory that worked, failed: {Advice(error)}", error);
+        terminator.Fail($"The disk under {path}, the last log directory that worked, failed: {FormatRepairAdvice(error)}", error);
     }
 
-    private static string Advice(Exception error) =>
+    private static string FormatRepairAdvice(Exception error) =>
         $"{error.Message.TrimEnd('.')}. Repair the disk, and start the node again.";
 }

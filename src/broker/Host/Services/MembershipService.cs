@@ -44,5 +44,5 @@ internal sealed class MembershipService(
     }
 
     /// <summary>This node leads the quorum now: the quorum's leader forms the Akka cluster.</summary>
-    public void BecameLeader() => _membership.Tell(MembershipActor.Tick.Instance, ActorRefs.NoSender);
+    public void OnBecameLeader() => _membership.Tell(MembershipActor.Tick.Instance, ActorRefs.NoSender);
 }

@@ -134,7 +134,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     /// <summary>From now on the node can tell others which quorum leader it knows and whether it would vote, and get ids for them.</summary>
     public Task StartAsync(CancellationToken stopping)
     {
-        _node.Self.Knows(() => Status, () => Vote.MayBeGiven(Status), Controller);
+        _node.Self.Knows(() => Status, () => Vote.CanBecomeVoter(Status), Controller);
         return Task.CompletedTask;
     }
 
@@ -156,11 +156,11 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
     {
         var context = new ControllerContext(_node.Configuration.Kafka, Random.Shared, () => Uuid.New(Random.Shared))
         {
-            IsReachable = broker => Presence.SeenFrom(_node.System, Status).Has(broker),
+            IsReachable = broker => Presence.SeenFrom(_node.System, Status).IsReachable(broker),
             IsVoter = id => Status.Voters.Find(id) is not null,
             InitialFeatures = _node.Configuration.NewCluster.Features,
             InitialUser = _node.Configuration.NewCluster.User,
-            ServiceTopics = ServiceTopicsOf(_node.Configuration),
+            ServiceTopics = GetServiceTopics(_node.Configuration),
             Logger = _logger,
         };
         var props = ControllerActor.Props(_log, Store.Current, context, _node.Identity.ClusterId, epoch)
@@ -170,7 +170,7 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
         _becameLeader();
     }
 
-    private static List<string> ServiceTopicsOf(NodeConfiguration configuration)
+    private static List<string> GetServiceTopics(NodeConfiguration configuration)
     {
         var topics = configuration.Modules.SelectMany(module => module.StateTopics(configuration));
         return [.. topics.Append(configuration.Audit?.Topic).OfType<string>()];
@@ -206,14 +206,14 @@ internal sealed class MetadataService : INodeService, IMetadataLogListener
         await _snapshots.DisposeAsync();
         if (_log.Failure is MetadataDamagedException)
         {
-            SaveImage();
+            SaveImageAsSnapshot();
         }
 
         await _log.DisposeAsync();
     }
 
     /// <summary>The image in memory is intact. As a snapshot it replaces the damaged records, also where no other voter has them.</summary>
-    private void SaveImage()
+    private void SaveImageAsSnapshot()
     {
         try
         {

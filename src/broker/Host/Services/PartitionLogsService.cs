@@ -25,6 +25,6 @@ internal sealed class PartitionLogsService(NodeBootstrap node, LogDirectoriesSer
         await Task.Factory.StartNew(
             () => StartupLogLoader.Load(broker.Replicas, node.Directories, threads, logger), CancellationToken.None,
             TaskCreationOptions.LongRunning | TaskCreationOptions.RunContinuationsAsynchronously, TaskScheduler.Default);
-        directories.LogsAreLoaded();
+        directories.MarkLogsLoaded();
     }
 }

@@ -13,7 +13,7 @@ internal sealed class QuorumService(MetadataService metadata, MembershipService 
 
     public Task StartAsync(CancellationToken stopping)
     {
-        metadata.JoinQuorum(membership.BecameLeader);
+        metadata.JoinQuorum(membership.OnBecameLeader);
         return Task.CompletedTask;
     }
 }

@@ -31,7 +31,7 @@ internal sealed class RegistrationService(
 
     public async Task StartAsync(CancellationToken stopping)
     {
-        await lifecycle.RegisterAsync(Request(), stopping);
+        await lifecycle.RegisterAsync(CreateRegistrationRequest(), stopping);
         node.Directories.Registered(lifecycle.Epoch);
     }
 
@@ -46,7 +46,7 @@ internal sealed class RegistrationService(
 
     public async Task StopAsync() => await lifecycle.DisposeAsync();
 
-    private BrokerRegistrationRequest Request()
+    private BrokerRegistrationRequest CreateRegistrationRequest()
     {
         var configuration = node.Configuration;
         var listeners = ports.Listeners!.Bound.Select(entry => new BrokerRegistrationRequest.Listener

@@ -25,12 +25,12 @@ internal sealed class ReplicasService(NodeBootstrap node, ReplicaHost replicas, 
     /// <summary>The actors end with their system.</summary>
     public async Task StartAsync(CancellationToken stopping)
     {
-        var region = await ReplicaSharding.StartAsync(node.System, replicas, AddressOf);
+        var region = await ReplicaSharding.StartAsync(node.System, replicas, FindBrokerAddress);
         var manager = node.System.ActorOf(ReplicaManager.Props(replicas, region, node.Configuration.Kafka), "replica-manager");
         metadata.ObserveAll(change => manager.Tell(new ReplicaManager.Changed(change), ActorRefs.NoSender));
     }
 
-    private Address? AddressOf(int brokerId)
+    private Address? FindBrokerAddress(int brokerId)
     {
         if (brokerId == node.Configuration.NodeId)
         {

@@ -21,7 +21,7 @@ public sealed partial class ServiceList
     {
         _time = time;
         _logger = logger;
-        _services = Order([.. services]);
+        _services = SortByDependencies([.. services]);
     }
 
     /// <summary>In the order of their start.</summary>
@@ -46,7 +46,7 @@ public sealed partial class ServiceList
             }
             catch (Exception e)
             {
-                foreach (var failure in await StopAllAsync(failed: service))
+                foreach (var failure in await DrainAndStopAllAsync(failed: service))
                 {
                     // The exception that ended the start is the one that is thrown.
                     StopFailed(_logger, failure);
@@ -66,7 +66,7 @@ public sealed partial class ServiceList
     /// <exception cref="AggregateException">A <see cref="ServiceFailedException"/> for each service that failed.</exception>
     public async Task StopAsync()
     {
-        var failures = await StopAllAsync();
+        var failures = await DrainAndStopAllAsync();
         if (failures.Count > 0)
         {
             throw new AggregateException(failures);
@@ -79,30 +79,30 @@ public sealed partial class ServiceList
         var failures = new List<ServiceFailedException>();
         while (_started.TryPop(out var service))
         {
-            await RunAsync(service, "end", service.KillAsync, service.StopTimeout, failures);
+            await RunPhaseAsync(service, "end", service.KillAsync, service.StopTimeout, failures);
         }
 
         failures.ForEach(failure => StopFailed(_logger, failure));
     }
 
     /// <param name="failed">The service that failed to start and is not drained; null if all started.</param>
-    private async Task<List<ServiceFailedException>> StopAllAsync(INodeService? failed = null)
+    private async Task<List<ServiceFailedException>> DrainAndStopAllAsync(INodeService? failed = null)
     {
         var failures = new List<ServiceFailedException>();
         foreach (var service in _started.Where(service => service != failed))
         {
-            await RunAsync(service, "drain", service.DrainAsync, service.DrainTimeout, failures);
+            await RunPhaseAsync(service, "drain", service.DrainAsync, service.DrainTimeout, failures);
         }
 
         while (_started.TryPop(out var service))
         {
-            await RunAsync(service, "stop", service.StopAsync, service.StopTimeout, failures);
+            await RunPhaseAsync(service, "stop", service.StopAsync, service.StopTimeout, failures);
         }
 
         return failures;
     }
 
-    private async Task RunAsync(INodeService service, string phase, Func<Task> run, TimeSpan timeout, List<ServiceFailedException> failures)
+    private async Task RunPhaseAsync(INodeService service, string phase, Func<Task> run, TimeSpan timeout, List<ServiceFailedException> failures)
     {
         var running = InvokePhaseAsync();
         try
@@ -148,7 +148,7 @@ public sealed partial class ServiceList
     private static bool ContainsService(List<INodeService> services, string name) =>
         services.Exists(service => service.Name == name);
 
-    private static List<INodeService> Order(List<INodeService> services)
+    private static List<INodeService> SortByDependencies(List<INodeService> services)
     {
         ValidateNames(services);
         var ordered = new List<INodeService>();

@@ -30,11 +30,11 @@ internal sealed class ShareCoordinatorsService(
             Calls = new ShareLogPruner(replicas, metadata),
         };
         var manager = system.ActorOf(CoordinatorManager.Props(kind, replicas.Directory, coordinators), ServiceName);
-        metadata.Observe(change => ForgetTopics(manager, change.DeletedTopics));
+        metadata.Observe(change => NotifyTopicsDeleted(manager, change.DeletedTopics));
         return Task.CompletedTask;
     }
 
-    private static void ForgetTopics(IActorRef manager, IReadOnlyCollection<TopicImage> deleted)
+    private static void NotifyTopicsDeleted(IActorRef manager, IReadOnlyCollection<TopicImage> deleted)
     {
         if (deleted.Count > 0)
         {

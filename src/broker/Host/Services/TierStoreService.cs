@@ -16,7 +16,7 @@ internal sealed class TierStoreService(IDisk disk, string directory, string plac
 {
     public const string FileName = "tier.store";
 
-    private volatile string? _left;
+    private volatile string? _previousStores;
 
     public string Name => "tier-store";
 
@@ -24,13 +24,13 @@ internal sealed class TierStoreService(IDisk disk, string directory, string plac
     public IReadOnlyList<string> After => [KafkaListenersService.ServiceName];
 
     /// <summary>The store that was used before, and still has old records; null for none.</summary>
-    public string? Left => _left;
+    public string? Left => _previousStores;
 
     public Task StartAsync(CancellationToken stopping)
     {
         try
         {
-            Check(Path.Combine(directory, FileName));
+            CheckForStoreChange(Path.Combine(directory, FileName));
         }
         catch (Exception e) when (e.IsDiskError())
         {
@@ -45,7 +45,7 @@ internal sealed class TierStoreService(IDisk disk, string directory, string plac
     /// The file has a line for each store that got records. So switching back to the old store also causes a warning,
     /// because it leaves the records in the newer store behind.
     /// </summary>
-    private void Check(string path)
+    private void CheckForStoreChange(string path)
     {
         var recordedStores = ReadRecordedStores(path);
         string[] previousStores = [];
@@ -56,8 +56,8 @@ internal sealed class TierStoreService(IDisk disk, string directory, string plac
 
         if (previousStores.Length > 0)
         {
-            _left = string.Join(" and ", previousStores);
-            NodeLog.TierStoreLeft(log, FormatWarning(_left));
+            _previousStores = string.Join(" and ", previousStores);
+            NodeLog.TierStoreLeft(log, FormatWarning(_previousStores));
         }
 
         string[] storesWithRecords = [.. previousStores, place];

@@ -8,7 +8,7 @@ namespace Milena.Host.Telemetry;
 internal sealed class ExportFailureListener : EventListener
 {
     /// <summary>The shortest time between two log lines. Every batch fails while a collector is down.</summary>
-    private static readonly TimeSpan Pause = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan MinReportInterval = TimeSpan.FromMinutes(10);
 
     private readonly ILogger _log;
     private readonly Lock _gate = new();
@@ -30,7 +30,7 @@ internal sealed class ExportFailureListener : EventListener
     {
         lock (_gate)
         {
-            if (eventData.TimeStamp - _reportedAt < Pause)
+            if (eventData.TimeStamp - _reportedAt < MinReportInterval)
             {
                 return;
             }

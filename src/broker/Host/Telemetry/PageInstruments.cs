@@ -13,14 +13,14 @@ internal sealed class PageInstruments : IDisposable
     public const string MeterName = "Milena.Node";
 
     /// <summary>How long a page is reused. Reading all instruments one after the other takes less than this.</summary>
-    private static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PageLifetime = TimeSpan.FromSeconds(1);
 
     private readonly Meter _meter = new(MeterName);
     private readonly Lock _gate = new();
-    private readonly HashSet<string> _known = [];
+    private readonly HashSet<string> _instrumentNames = [];
     private MetricsPage? _page;
     private Dictionary<string, List<Measurement<double>>> _values = [];
-    private long _madeAt;
+    private long _refreshedAt;
 
     /// <summary>Publishes a node's metrics until the result is disposed. Dispose it before the node ends.</summary>
     public async Task<IDisposable> MeasureAsync(MetricsPage page)
@@ -30,7 +30,7 @@ internal sealed class PageInstruments : IDisposable
         lock (_gate)
         {
             _page = page;
-            Take(list);
+            UpdateInstruments(list);
         }
 
         return new Measuring(this);
@@ -50,39 +50,39 @@ internal sealed class PageInstruments : IDisposable
         }
     }
 
-    private IEnumerable<Measurement<double>> Read(string name)
+    private IEnumerable<Measurement<double>> ReadMeasurements(string name)
     {
         lock (_gate)
         {
-            if (_page is { } page && Stopwatch.GetElapsedTime(_madeAt) > Lifetime)
+            if (_page is { } page && Stopwatch.GetElapsedTime(_refreshedAt) > PageLifetime)
             {
                 // Blocking is safe here: this runs on the thread of OpenTelemetry's reader, which has nothing else to do.
-                Take(page.ListAsync(CancellationToken.None).GetAwaiter().GetResult());
+                UpdateInstruments(page.ListAsync(CancellationToken.None).GetAwaiter().GetResult());
             }
 
             return _values.GetValueOrDefault(name) ?? [];
         }
     }
 
-    private void Take(MetricsList list)
+    private void UpdateInstruments(MetricsList list)
     {
         _values = list.Metrics.ToDictionary(
             metric => metric.Name, metric => metric.Values.ConvertAll(value => new Measurement<double>(value.Value, value.Labels)));
-        _madeAt = Stopwatch.GetTimestamp();
+        _refreshedAt = Stopwatch.GetTimestamp();
         foreach (var metric in list.Metrics)
         {
-            if (!_known.Add(metric.Name))
+            if (!_instrumentNames.Add(metric.Name))
             {
                 continue;
             }
 
             if (metric.Rises)
             {
-                _meter.CreateObservableCounter(metric.Name, () => Read(metric.Name), description: metric.Help);
+                _meter.CreateObservableCounter(metric.Name, () => ReadMeasurements(metric.Name), description: metric.Help);
             }
             else
             {
-                _meter.CreateObservableGauge(metric.Name, () => Read(metric.Name), description: metric.Help);
+                _meter.CreateObservableGauge(metric.Name, () => ReadMeasurements(metric.Name), description: metric.Help);
             }
         }
     }

@@ -31,7 +31,7 @@ internal sealed class TracedRequests(IRequestDispatcher inner) : IRequestDispatc
         try
         {
             // Dispatch synchronously up to the first await, which fixes the order of requests.
-            return EndAsync(span, inner.DispatchAsync(context, request));
+            return EndSpanAfterResponseAsync(span, inner.DispatchAsync(context, request));
         }
         finally
         {
@@ -42,7 +42,7 @@ internal sealed class TracedRequests(IRequestDispatcher inner) : IRequestDispatc
 
     public IResponseMessage UnsupportedApiVersions() => inner.UnsupportedApiVersions();
 
-    private static async ValueTask<IResponseMessage?> EndAsync(Activity span, ValueTask<IResponseMessage?> response)
+    private static async ValueTask<IResponseMessage?> EndSpanAfterResponseAsync(Activity span, ValueTask<IResponseMessage?> response)
     {
         try
         {

@@ -46,17 +46,17 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
 
     /// <summary>The effective value of a topic's setting.</summary>
     public ResolvedConfig Topic(MetadataImage image, string topic, SettingDefinition definition) =>
-        Of(image, ConfigResource.Topic(topic), ConfigSource.Topic, definition);
+        ResolveForResource(image, ConfigResource.Topic(topic), ConfigSource.Topic, definition);
 
     /// <summary>The effective value of a group's setting.</summary>
     public ResolvedConfig Group(MetadataImage image, string group, SettingDefinition definition) =>
-        Of(image, new ConfigResource(ConfigResourceType.Group, group), ConfigSource.Group, definition);
+        ResolveForResource(image, new ConfigResource(ConfigResourceType.Group, group), ConfigSource.Group, definition);
 
     /// <summary>The effective value of a setting of a subscription to the metrics of clients.</summary>
     public ResolvedConfig ClientMetrics(MetadataImage image, string subscription, SettingDefinition definition) =>
-        Of(image, new ConfigResource(ConfigResourceType.ClientMetrics, subscription), ConfigSource.ClientMetrics, definition);
+        ResolveForResource(image, new ConfigResource(ConfigResourceType.ClientMetrics, subscription), ConfigSource.ClientMetrics, definition);
 
-    private ResolvedConfig Of(MetadataImage image, in ConfigResource resource, ConfigSource source, SettingDefinition definition)
+    private ResolvedConfig ResolveForResource(MetadataImage image, in ConfigResource resource, ConfigSource source, SettingDefinition definition)
     {
         var layers = new List<ConfigSynonym>(3);
         if (image.ConfigOf(resource).TryGetValue(definition.Name, out var own))
@@ -64,30 +64,30 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
             layers.Add(new ConfigSynonym(definition.Name, own, source));
         }
 
-        var winner = layers is [var first] ? first : Inherited(image, definition);
+        var winner = layers is [var first] ? first : FindInheritedValue(image, definition);
         if (definition.BrokerSynonyms.Count > 0)
         {
-            layers.AddRange(BrokerSynonyms(image, definition.BrokerSynonyms[0]));
+            layers.AddRange(ListBrokerSynonyms(image, definition.BrokerSynonyms[0]));
         }
 
-        return new ResolvedConfig(definition, InUnitsOf(definition.Name, winner), winner.Source, layers);
+        return new ResolvedConfig(definition, ConvertToUnitOfSetting(definition.Name, winner), winner.Source, layers);
     }
 
     /// <summary>The value of a topic's setting, null where it has none.</summary>
     public string? TopicValue(MetadataImage image, string topic, string name) =>
-        image.ConfigOf(ConfigResource.Topic(topic)).GetValueOrDefault(name) ?? InUnitsOf(name, Inherited(image, SettingTable.Topic.Find(name)!));
+        image.ConfigOf(ConfigResource.Topic(topic)).GetValueOrDefault(name) ?? ConvertToUnitOfSetting(name, FindInheritedValue(image, SettingTable.Topic.Find(name)!));
 
     /// <summary>The value of a setting that its resource does not set.</summary>
-    private ConfigSynonym Inherited(MetadataImage image, SettingDefinition definition) => definition.BrokerSynonyms
-        .SelectMany(synonym => BrokerLayers(image, synonym))
+    private ConfigSynonym FindInheritedValue(MetadataImage image, SettingDefinition definition) => definition.BrokerSynonyms
+        .SelectMany(synonym => ListBrokerLayers(image, synonym))
         .FirstOrDefault(new ConfigSynonym(definition.Name, definition.Default, ConfigSource.Default));
 
     /// <summary>The setting of this broker.</summary>
     public ResolvedConfig Broker(MetadataImage image, SettingDefinition definition)
     {
-        var winner = BrokerLayers(image, definition.Name)
+        var winner = ListBrokerLayers(image, definition.Name)
             .Append(new ConfigSynonym(definition.Name, definition.Default, ConfigSource.Default)).First();
-        return new ResolvedConfig(definition, winner.Value, winner.Source, BrokerSynonyms(image, definition.Name));
+        return new ResolvedConfig(definition, winner.Value, winner.Source, ListBrokerSynonyms(image, definition.Name));
     }
 
     /// <summary>The value of this broker's setting in force now, null where it has none.</summary>
@@ -101,16 +101,16 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
     /// The synonyms to report for a setting, as in Kafka: the layers of its family ordered by source, starting at the first layer
     /// with the setting's own name.
     /// </summary>
-    private List<ConfigSynonym> BrokerSynonyms(MetadataImage image, string name)
+    private List<ConfigSynonym> ListBrokerSynonyms(MetadataImage image, string name)
     {
         var family = Families.GetValueOrDefault(name) ?? [name];
         var defaults = family.Select(member => new ConfigSynonym(member, DynamicBrokerSettings.Find(member)!.Default, ConfigSource.Default))
             .Where(synonym => synonym.Value is not null);
-        return [.. family.SelectMany(member => BrokerLayers(image, member))
+        return [.. family.SelectMany(member => ListBrokerLayers(image, member))
             .OrderBy(layer => layer.Source).Concat(defaults).SkipWhile(layer => layer.Name != name)];
     }
 
-    private IEnumerable<ConfigSynonym> BrokerLayers(MetadataImage image, string name)
+    private IEnumerable<ConfigSynonym> ListBrokerLayers(MetadataImage image, string name)
     {
         if (image.ConfigOf(ConfigResource.Broker(brokerId)).TryGetValue(name, out var dynamic))
         {
@@ -128,14 +128,14 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
         }
     }
 
-    private static string? InUnitsOf(string topicSetting, ConfigSynonym winner)
+    private static string? ConvertToUnitOfSetting(string topicSetting, ConfigSynonym winner)
     {
         if (winner.Value is null || winner.Name == topicSetting || !topicSetting.EndsWith(".ms", StringComparison.Ordinal))
         {
             return winner.Value;
         }
 
-        var millisecondsPerUnit = MillisecondsPerUnitOf(winner.Name);
+        var millisecondsPerUnit = GetMillisecondsPerUnit(winner.Name);
         var number = long.Parse(winner.Value, CultureInfo.InvariantCulture);
         if (number < 0)
         {
@@ -148,7 +148,7 @@ public sealed class ConfigResolver(StaticSettings settings, int brokerId)
         return milliseconds.ToString(CultureInfo.InvariantCulture);
     }
 
-    private static long MillisecondsPerUnitOf(string setting)
+    private static long GetMillisecondsPerUnit(string setting)
     {
         if (setting.EndsWith(".hours", StringComparison.Ordinal))
         {

@@ -32,7 +32,7 @@ public sealed class ScheduleTopics
         return snapshot.Targets;
     }
 
-    public static bool IsPaused(MetadataImage image, string topic) => IsTrue(image, topic, Schedules.PausedSetting);
+    public static bool IsPaused(MetadataImage image, string topic) => IsSettingEnabled(image, topic, Schedules.PausedSetting);
 
     /// <returns>Why a topic takes no delivered record now; null if it does.</returns>
     public static string? FindTargetProblem(MetadataImage image, string target)
@@ -47,7 +47,7 @@ public sealed class ScheduleTopics
             return $"The target topic {target} is the read-only copy of a mirror.";
         }
 
-        if (IsTrue(image, target, KeyIndexes.ConditionalOnlySetting))
+        if (IsSettingEnabled(image, target, KeyIndexes.ConditionalOnlySetting))
         {
             return $"The target topic {target} takes only conditional appends.";
         }
@@ -87,6 +87,6 @@ public sealed class ScheduleTopics
     internal static bool IsScheduleTopic(MetadataImage image, string topic) =>
         image.ConfigOf(ConfigResource.Topic(topic)).ContainsKey(Schedules.TargetSetting);
 
-    private static bool IsTrue(MetadataImage image, string topic, string setting) =>
+    private static bool IsSettingEnabled(MetadataImage image, string topic, string setting) =>
         image.ConfigOf(ConfigResource.Topic(topic)).TryGetValue(setting, out var value) && bool.Parse(value);
 }

@@ -19,25 +19,25 @@ public static class RegisterBrokerDecision
         if (request.Features.Count == 0 && image.Brokers.TryGetValue(request.BrokerId, out var running)
             && (running.IncarnationId, running.Epoch) == (request.IncarnationId, request.PreviousBrokerEpoch))
         {
-            return Amend(running, request);
+            return UpdateEndpoints(running, request);
         }
 
-        var error = Validate(image, request, context, clusterId);
+        var error = ValidateRegistration(image, request, context, clusterId);
         if (error != ErrorCode.None)
         {
             return Decision.Reject(new BrokerRegistrationResponse { ErrorCode = error });
         }
 
-        var records = new List<IMessage> { Registration(request, nextOffset) };
+        var records = new List<IMessage> { CreateRegistrationRecord(request, nextOffset) };
         if (image.Features.IsEmpty)
         {
             // Only a new cluster takes its feature levels here. Later the operator raises them (UpdateFeatures), once all brokers support them.
-            records.AddRange(UpdateFeaturesDecision.OfNewCluster(image, context));
+            records.AddRange(UpdateFeaturesDecision.CreateInitialFeatureRecords(image, context));
         }
 
         // The image may still show the previous incarnation as leader. If it did not close its logs, it may also lack records that it acknowledged.
         var changes = context.Changes(image, id => id != request.BrokerId);
-        records.AddRange(LeftCleanly(image, request) ? changes.BrokerLeft(request.BrokerId) : changes.BrokerLostRecords(request.BrokerId));
+        records.AddRange(HasShutDownCleanly(image, request) ? changes.BrokerLeft(request.BrokerId) : changes.BrokerLostRecords(request.BrokerId));
         return new Decision(records, new BrokerRegistrationResponse { BrokerEpoch = nextOffset });
     }
 
@@ -58,27 +58,27 @@ public static class RegisterBrokerDecision
         })],
     };
 
-    private static Decision Amend(BrokerRegistration running, BrokerRegistrationRequest request)
+    private static Decision UpdateEndpoints(BrokerRegistration running, BrokerRegistrationRequest request)
     {
         var record = ImageRecords.Of(running);
-        record.EndPoints = Registration(request, running.Epoch).EndPoints;
+        record.EndPoints = CreateRegistrationRecord(request, running.Epoch).EndPoints;
         return new Decision([record], new BrokerRegistrationResponse { BrokerEpoch = running.Epoch });
     }
 
     /// <summary>Whether the last registered incarnation closed all its logs, no other has run since, and no log directory is missing.</summary>
-    private static bool LeftCleanly(MetadataImage image, BrokerRegistrationRequest request) =>
+    private static bool HasShutDownCleanly(MetadataImage image, BrokerRegistrationRequest request) =>
         image.Brokers.TryGetValue(request.BrokerId, out var before)
         && before.Epoch == request.PreviousBrokerEpoch
         && before.LogDirectories.All(request.LogDirs.Contains);
 
-    private static ErrorCode Validate(MetadataImage image, BrokerRegistrationRequest request, ControllerContext context, string clusterId)
+    private static ErrorCode ValidateRegistration(MetadataImage image, BrokerRegistrationRequest request, ControllerContext context, string clusterId)
     {
         if (request.ClusterId != clusterId)
         {
             return ErrorCode.InconsistentClusterId;
         }
 
-        if (image.Features.Any(feature => !Supports(request, feature.Key, feature.Value)))
+        if (image.Features.Any(feature => !SupportsFeatureLevel(request, feature.Key, feature.Value)))
         {
             return ErrorCode.UnsupportedVersion;
         }
@@ -93,10 +93,10 @@ public static class RegisterBrokerDecision
             return ErrorCode.DuplicateBrokerRegistration;
         }
 
-        return LostItsDisks(before, request) && IsLastHolderAmongOthers(image, request.BrokerId) ? ErrorCode.InvalidRegistration : ErrorCode.None;
+        return HasLostAllDirectories(before, request) && IsLastHolderAmongOthers(image, request.BrokerId) ? ErrorCode.InvalidRegistration : ErrorCode.None;
     }
 
-    private static bool LostItsDisks(BrokerRegistration before, BrokerRegistrationRequest request) =>
+    private static bool HasLostAllDirectories(BrokerRegistration before, BrokerRegistrationRequest request) =>
         before.LogDirectories.Length > 0 && !before.LogDirectories.Any(request.LogDirs.Contains);
 
     /// <summary>
@@ -107,7 +107,7 @@ public static class RegisterBrokerDecision
     private static bool IsLastHolderAmongOthers(MetadataImage image, int brokerId) => image.TopicsById.Values.Any(
         topic => topic.Partitions.Any(partition => partition.Replicas.Length > 1 && partition.Holders is [var last] && last == brokerId));
 
-    private static bool Supports(BrokerRegistrationRequest request, string feature, short level) =>
+    private static bool SupportsFeatureLevel(BrokerRegistrationRequest request, string feature, short level) =>
         request.Features.Any(supported => supported.Name == feature && supported.MinSupportedVersion <= level
             && level <= supported.MaxSupportedVersion);
 
@@ -123,7 +123,7 @@ public static class RegisterBrokerDecision
             && (previousAddress.Host, previousAddress.Port) != (address?.Host, address?.Port);
     }
 
-    private static RegisterBrokerRecord Registration(BrokerRegistrationRequest request, long epoch) => new()
+    private static RegisterBrokerRecord CreateRegistrationRecord(BrokerRegistrationRequest request, long epoch) => new()
     {
         BrokerId = request.BrokerId,
         IncarnationId = request.IncarnationId,
@@ -163,7 +163,7 @@ public static class BrokerHeartbeatDecision
         }
 
         var decision = Decide(image, broker, request, context);
-        return decision with { Records = [.. Cordon(image, broker, request.CordonedLogDirs), .. decision.Records] };
+        return decision with { Records = [.. UpdateCordonedDirectories(image, broker, request.CordonedLogDirs), .. decision.Records] };
     }
 
     private static Decision Decide(MetadataImage image, BrokerRegistration broker, BrokerHeartbeatRequest request, ControllerContext context)
@@ -171,7 +171,7 @@ public static class BrokerHeartbeatDecision
         var caughtUp = request.CurrentMetadataOffset >= broker.Epoch;
         if (broker.LogDirectories.Any(request.OfflineLogDirs.Contains))
         {
-            return DirectoriesFailed(image, broker, request.OfflineLogDirs, caughtUp, context);
+            return HandleOfflineDirectories(image, broker, request.OfflineLogDirs, caughtUp, context);
         }
 
         if (request.WantShutDown)
@@ -183,7 +183,7 @@ public static class BrokerHeartbeatDecision
 
         if (request.WantFence)
         {
-            return new Decision(Fence(image, broker, context), new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = true });
+            return new Decision(FenceBroker(image, broker, context), new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = true });
         }
 
         if (broker is { Fenced: false, InControlledShutdown: true })
@@ -193,14 +193,14 @@ public static class BrokerHeartbeatDecision
 
         if (broker.Fenced && caughtUp && context.IsReachable?.Invoke(broker) != false)
         {
-            return new Decision(Unfence(image, broker, context), new BrokerHeartbeatResponse { IsCaughtUp = true, IsFenced = false });
+            return new Decision(UnfenceBroker(image, broker, context), new BrokerHeartbeatResponse { IsCaughtUp = true, IsFenced = false });
         }
 
         return Decision.Reject(new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = broker.Fenced });
     }
 
     /// <param name="cordoned">Null if the heartbeat does not report cordoned directories.</param>
-    private static IEnumerable<IMessage> Cordon(MetadataImage image, BrokerRegistration broker, List<Guid>? cordoned)
+    private static IEnumerable<IMessage> UpdateCordonedDirectories(MetadataImage image, BrokerRegistration broker, List<Guid>? cordoned)
     {
         if (cordoned is null || !Features.CordonsDirectories(image) || broker.CordonedDirectories.ToHashSet().SetEquals(cordoned))
         {
@@ -211,14 +211,14 @@ public static class BrokerHeartbeatDecision
     }
 
     /// <summary>Handles only the offline directories. The broker repeats the rest of its heartbeat when it sees the result.</summary>
-    private static Decision DirectoriesFailed(
+    private static Decision HandleOfflineDirectories(
         MetadataImage image, BrokerRegistration broker, List<Guid> offline, bool caughtUp, ControllerContext context)
     {
         ImmutableArray<Guid> online = [.. broker.LogDirectories.Where(directory => !offline.Contains(directory))];
         if (online.IsEmpty)
         {
             // The broker has no working directory left and is about to stop.
-            return new Decision(Fence(image, broker, context), new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = true });
+            return new Decision(FenceBroker(image, broker, context), new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = true });
         }
 
         var without = image with { Brokers = image.Brokers.SetItem(broker.Id, broker with { LogDirectories = online }) };
@@ -230,7 +230,7 @@ public static class BrokerHeartbeatDecision
             new BrokerHeartbeatResponse { IsCaughtUp = caughtUp, IsFenced = broker.Fenced });
     }
 
-    private static List<IMessage> Fence(MetadataImage image, BrokerRegistration broker, ControllerContext context)
+    private static List<IMessage> FenceBroker(MetadataImage image, BrokerRegistration broker, ControllerContext context)
     {
         if (broker.Fenced)
         {
@@ -244,7 +244,7 @@ public static class BrokerHeartbeatDecision
         ];
     }
 
-    private static List<IMessage> Unfence(MetadataImage image, BrokerRegistration broker, ControllerContext context)
+    private static List<IMessage> UnfenceBroker(MetadataImage image, BrokerRegistration broker, ControllerContext context)
     {
         var unfenced = image with { Brokers = image.Brokers.SetItem(broker.Id, broker with { Fenced = false }) };
         return

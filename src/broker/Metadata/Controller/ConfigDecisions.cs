@@ -30,10 +30,10 @@ public static class AlterConfigsDecision
     public static Decision Decide(MetadataImage image, IncrementalAlterConfigsRequest request, ControllerContext context)
     {
         var alterations = request.Resources.ConvertAll(resource => new Alteration(
-            Target(resource.ResourceType, resource.ResourceName),
+            ToConfigResource(resource.ResourceType, resource.ResourceName),
             resource.Configs.ConvertAll(config => new Change(config.Name, (Operation)config.ConfigOperation, config.Value))));
         var response = new IncrementalAlterConfigsResponse();
-        var records = AlterAll(image, alterations, request.ValidateOnly, context, (target, error, message) => response.Responses.Add(
+        var records = AlterResources(image, alterations, request.ValidateOnly, context, (target, error, message) => response.Responses.Add(
             new() { ResourceType = (sbyte)target.Type, ResourceName = target.Name, ErrorCode = error, ErrorMessage = message }));
         return new Decision(records, response);
     }
@@ -43,7 +43,7 @@ public static class AlterConfigsDecision
     {
         var alterations = request.Resources.ConvertAll(resource =>
         {
-            var target = Target(resource.ResourceType, resource.ResourceName);
+            var target = ToConfigResource(resource.ResourceType, resource.ResourceName);
             // A client that writes back the settings it has read does not know the unlisted ones.
             var kept = resource.Configs.Select(config => config.Name).Concat(TopicSettingRules.Unlisted).Concat(KeyIndexRules.Settings);
             var sets = resource.Configs.Select(config => new Change(config.Name, Operation.Set, config.Value));
@@ -51,13 +51,13 @@ public static class AlterConfigsDecision
             return new Alteration(target, [.. sets, .. deletions]);
         });
         var response = new AlterConfigsResponse();
-        var records = AlterAll(image, alterations, request.ValidateOnly, context, (target, error, message) => response.Responses.Add(
+        var records = AlterResources(image, alterations, request.ValidateOnly, context, (target, error, message) => response.Responses.Add(
             new() { ResourceType = (sbyte)target.Type, ResourceName = target.Name, ErrorCode = error, ErrorMessage = message }));
         return new Decision(records, response);
     }
 
     /// <param name="report">Gets the result of each alteration, in their order.</param>
-    private static List<IMessage> AlterAll(
+    private static List<IMessage> AlterResources(
         MetadataImage image, List<Alteration> alterations, bool validateOnly, ControllerContext context,
         Action<ConfigResource, ErrorCode, string?> report)
     {
@@ -71,15 +71,15 @@ public static class AlterConfigsDecision
                 continue;
             }
 
-            var (error, message) = Alter(image, target, changes, context, validateOnly ? [] : records);
+            var (error, message) = AlterResource(image, target, changes, context, validateOnly ? [] : records);
             report(target, error, ErrorText.Clip(message));
         }
 
-        return [.. records, .. PartitionChangesAfter(image, records, context)];
+        return [.. records, .. DerivePartitionChanges(image, records, context)];
     }
 
     /// <summary>The changes of partitions that follow from settings, such as those that decide which replicas may lead.</summary>
-    private static List<IMessage> PartitionChangesAfter(MetadataImage image, List<IMessage> records, ControllerContext context)
+    private static List<IMessage> DerivePartitionChanges(MetadataImage image, List<IMessage> records, ControllerContext context)
     {
         var changes = new List<IMessage>();
         if (records.Exists(record => record is ConfigRecord { Name: InternalTopics.MinInSyncReplicas }))
@@ -103,9 +103,9 @@ public static class AlterConfigsDecision
         return changes;
     }
 
-    private static ConfigResource Target(sbyte type, string name) => new((ConfigResourceType)type, name);
+    private static ConfigResource ToConfigResource(sbyte type, string name) => new((ConfigResourceType)type, name);
 
-    private static (ErrorCode Error, string? Message) Alter(
+    private static (ErrorCode Error, string? Message) AlterResource(
         MetadataImage image, ConfigResource target, List<Change> changes, ControllerContext context, List<IMessage> records)
     {
         if (CheckTarget(image, target) is { } error)
@@ -127,13 +127,13 @@ public static class AlterConfigsDecision
         var altered = current.ToBuilder();
         foreach (var change in changes)
         {
-            if ((MinInSyncError(image, target, change) ?? CordonError(image, target, change) ?? CheckUpgraded(image, target, change))
+            if ((CheckMinInSyncChange(image, target, change) ?? CheckCordonChange(image, target, change) ?? CheckBrokerVersions(image, target, change))
                 is { } kept)
             {
                 return (ErrorCode.InvalidConfig, kept);
             }
 
-            if (Apply(target, change, altered) is { } problem)
+            if (ApplyChange(target, change, altered) is { } problem)
             {
                 // Kafka validates the settings of brokers and client metrics at an earlier stage than those of topics, and with another error code.
                 var isEarly = target.Type is ConfigResourceType.Broker or ConfigResourceType.ClientMetrics;
@@ -186,7 +186,7 @@ public static class AlterConfigsDecision
     }
 
     /// <summary>With eligible leader replicas, all brokers must use the same min.insync.replicas; see <see cref="UpdateFeaturesDecision"/>.</summary>
-    private static string? MinInSyncError(MetadataImage image, ConfigResource target, Change change)
+    private static string? CheckMinInSyncChange(MetadataImage image, ConfigResource target, Change change)
     {
         if (target.Type != ConfigResourceType.Broker || change.Name != InternalTopics.MinInSyncReplicas || !Features.KeepsEligibleLeaders(image))
         {
@@ -207,7 +207,7 @@ public static class AlterConfigsDecision
     }
 
     /// <summary>Refuses the setting at a metadata.version at which the controller ignores cordoned directories.</summary>
-    private static string? CordonError(MetadataImage image, ConfigResource target, Change change) =>
+    private static string? CheckCordonChange(MetadataImage image, ConfigResource target, Change change) =>
         target.Type == ConfigResourceType.Broker
         && change is { Name: CordonedLogDirs.Setting, Operation: not Operation.Delete }
         && !Features.CordonsDirectories(image)
@@ -215,7 +215,7 @@ public static class AlterConfigsDecision
             : null;
 
     /// <summary>Earlier versions cannot describe the settings of all brokers while one of these has a name that they do not know.</summary>
-    private static string? CheckUpgraded(MetadataImage image, ConfigResource target, Change change)
+    private static string? CheckBrokerVersions(MetadataImage image, ConfigResource target, Change change)
     {
         var setsLimitForAll = target == ConfigResource.AllBrokers
             && change.Operation != Operation.Delete
@@ -245,7 +245,7 @@ public static class AlterConfigsDecision
         _ => (ErrorCode.InvalidRequest, $"Unsupported config resource type {(sbyte)target.Type}."),
     };
 
-    private static string? Apply(ConfigResource target, Change change, ImmutableSortedDictionary<string, string>.Builder altered)
+    private static string? ApplyChange(ConfigResource target, Change change, ImmutableSortedDictionary<string, string>.Builder altered)
     {
         if (change.Operation == Operation.Delete)
         {

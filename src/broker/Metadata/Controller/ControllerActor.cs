@@ -58,34 +58,34 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
     private readonly int _epoch;
     private readonly Queue<(long Offset, IResponseMessage Response, TaskCompletionSource<IResponseMessage> Reply)> _uncommitted = new();
     private readonly ILoggingAdapter _logger = Context.GetLogger();
-    private MetadataImage _latest;
-    private long _applied;
+    private MetadataImage _latestImage;
+    private long _appliedOffset;
     private bool _isDiskFull;
 
     public ControllerActor(IMetadataLog log, MetadataImage image, ControllerContext context, string clusterId, int epoch)
     {
         _log = log;
-        _latest = image;
+        _latestImage = image;
         _context = context with { ClusterId = clusterId };
         _epoch = epoch;
-        _applied = image.Offset;
+        _appliedOffset = image.Offset;
         Receive<Decide>(OnDecide);
         Receive<Applied>(OnApplied);
         Receive<ReconcileInternalTopics>(_ =>
         {
-            Do(InitialUsers.Reconcile);
-            Do(InternalTopics.Reconcile);
-            Do(MirrorIdentities.Reconcile);
+            RunPeriodicDecision(InitialUsers.Reconcile);
+            RunPeriodicDecision(InternalTopics.Reconcile);
+            RunPeriodicDecision(MirrorIdentities.Reconcile);
         });
-        Receive<BalanceLeaders>(_ => Do(ElectLeadersDecision.Balance));
-        Receive<SweepTokens>(_ => Do(TokenDecisions.Sweep));
+        Receive<BalanceLeaders>(_ => RunPeriodicDecision(ElectLeadersDecision.Balance));
+        Receive<SweepTokens>(_ => RunPeriodicDecision(TokenDecisions.Sweep));
         var began = Stopwatch.GetTimestamp();
         var balancer = new Balancer(() => Stopwatch.GetElapsedTime(began), what => BalancerEvents.Progress(context.Logger, what, epoch));
         var leaderRestorer = new PreferredLeaderRestorer(() => Stopwatch.GetElapsedTime(began));
         Receive<BalanceReplicas>(_ =>
         {
-            Do(leaderRestorer.Reconcile);
-            Do(balancer.Reconcile);
+            RunPeriodicDecision(leaderRestorer.Reconcile);
+            RunPeriodicDecision(balancer.Reconcile);
         });
     }
 
@@ -118,7 +118,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
 
     protected override void PostStop()
     {
-        FailAll(new NotControllerException("The controller stopped."));
+        FailPendingRequests(new NotControllerException("The controller stopped."));
         base.PostStop();
     }
 
@@ -131,14 +131,14 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
 
         if (decision.Records.Count == 0)
         {
-            Respond(_log.EndOffset - 1, decision.Response, decide.Reply);
+            RespondWhenApplied(_log.EndOffset - 1, decision.Response, decide.Reply);
             return;
         }
 
-        var (offset, failure) = Write(decision.Records);
+        var (offset, failure) = AppendAndApplyRecords(decision.Records);
         if (failure is null)
         {
-            Respond(offset, decision.Response, decide.Reply);
+            RespondWhenApplied(offset, decision.Response, decide.Reply);
         }
         else
         {
@@ -147,12 +147,12 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
     }
 
     /// <summary>Makes and writes a decision that no request asked for.</summary>
-    private void Do(Func<MetadataImage, ControllerContext, IReadOnlyList<IMessage>> what)
+    private void RunPeriodicDecision(Func<MetadataImage, ControllerContext, IReadOnlyList<IMessage>> what)
     {
         IReadOnlyList<IMessage> records;
         try
         {
-            records = what(_latest, _context);
+            records = what(_latestImage, _context);
         }
         catch (Exception e)
         {
@@ -163,24 +163,24 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         if (records.Count > 0)
         {
             _logger.Info("Epoch {0}: {1} records by {2}", _epoch, records.Count, what.Method.DeclaringType?.Name);
-            Write(records);
+            AppendAndApplyRecords(records);
         }
     }
 
     /// <returns>The offset of the last record, or a failure. Any failure but a full disk fails all requests, and stops the actor.</returns>
-    private (long Offset, Exception? Failure) Write(IReadOnlyList<IMessage> records)
+    private (long Offset, Exception? Failure) AppendAndApplyRecords(IReadOnlyList<IMessage> records)
     {
         try
         {
             var offset = _log.Append(_epoch, records);
-            var delta = new MetadataDelta(_latest);
+            var delta = new MetadataDelta(_latestImage);
             foreach (var record in records)
             {
                 delta.Replay(record);
             }
 
-            _latest = delta.Apply(offset, _epoch);
-            if (Invariant.Enabled) ControllerInvariants.CheckDecision(delta, _latest, Invariant.Check);
+            _latestImage = delta.Apply(offset, _epoch);
+            if (Invariant.Enabled) ControllerInvariants.CheckDecision(delta, _latestImage, Invariant.Check);
             _isDiskFull = false;
             return (offset, null);
         }
@@ -197,7 +197,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         catch (Exception e)
         {
             _logger.Error(e, "Epoch {0}: cannot write a decision of {1} records", _epoch, records.Count);
-            FailAll(e);
+            FailPendingRequests(e);
             Context.Stop(Self);
             return (-1, e);
         }
@@ -207,7 +207,7 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
     {
         try
         {
-            return DecisionOn(decide.Request);
+            return DispatchRequest(decide.Request);
         }
         catch (Exception e)
         {
@@ -217,38 +217,38 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
         }
     }
 
-    private Decision DecisionOn(IRequestMessage request) => MixedVersionGuard.Reject(_latest, request) ?? request switch
+    private Decision DispatchRequest(IRequestMessage request) => MixedVersionGuard.Reject(_latestImage, request) ?? request switch
     {
-        CreateTopicsRequest create => CreateTopicsDecision.Decide(_latest, create, _context),
-        DeleteTopicsRequest delete => DeleteTopicsDecision.Decide(_latest, delete),
-        CreatePartitionsRequest create => CreatePartitionsDecision.Decide(_latest, create, _context),
-        IncrementalAlterConfigsRequest alter => AlterConfigsDecision.Decide(_latest, alter, _context),
-        AlterConfigsRequest alter => AlterConfigsDecision.Decide(_latest, alter, _context),
-        AllocateProducerIdsRequest allocate => AllocateProducerIdsDecision.Decide(_latest, allocate),
-        BrokerRegistrationRequest { BrokerId: NodeIdDecision.NoId } query => NodeIdDecision.Decide(_latest, query, _context),
-        BrokerRegistrationRequest register => RegisterBrokerDecision.Decide(_latest, register, _context, _log.EndOffset, _context.ClusterId),
-        BrokerHeartbeatRequest beat => BrokerHeartbeatDecision.Decide(_latest, beat, _context),
-        AlterPartitionRequest alter => AlterPartitionDecision.Decide(_latest, alter, _context),
-        AssignReplicasToDirsRequest assign => AssignReplicasToDirsDecision.Decide(_latest, assign, _context),
-        ElectLeadersRequest elect => ElectLeadersDecision.Decide(_latest, elect, _context),
-        AlterPartitionReassignmentsRequest alter => AlterPartitionReassignmentsDecision.Decide(_latest, alter, _context),
-        UpdateFeaturesRequest update => UpdateFeaturesDecision.Decide(_latest, update, _context),
-        UnregisterBrokerRequest unregister => UnregisterBrokerDecision.Decide(_latest, unregister, _context),
-        AlterUserScramCredentialsRequest alter => AlterUserScramCredentialsDecision.Decide(_latest, alter),
-        SetScramKeysRequest set => AlterUserScramCredentialsDecision.SetKeys(_latest, set),
-        CreateAclsRequest create => CreateAclsDecision.Decide(_latest, create, _context),
-        DeleteAclsRequest delete => DeleteAclsDecision.Decide(_latest, delete),
-        CreateDelegationTokenRequest create => TokenDecisions.Create(_latest, create, _context),
-        RenewDelegationTokenRequest renew => TokenDecisions.Renew(_latest, renew, _context),
-        ExpireDelegationTokenRequest expire => TokenDecisions.Expire(_latest, expire, _context),
-        AlterClientQuotasRequest alter => AlterClientQuotasDecision.Decide(_latest, alter),
-        AlterMirrorRequest alter => MirrorDecisions.Decide(_latest, alter, _context),
+        CreateTopicsRequest create => CreateTopicsDecision.Decide(_latestImage, create, _context),
+        DeleteTopicsRequest delete => DeleteTopicsDecision.Decide(_latestImage, delete),
+        CreatePartitionsRequest create => CreatePartitionsDecision.Decide(_latestImage, create, _context),
+        IncrementalAlterConfigsRequest alter => AlterConfigsDecision.Decide(_latestImage, alter, _context),
+        AlterConfigsRequest alter => AlterConfigsDecision.Decide(_latestImage, alter, _context),
+        AllocateProducerIdsRequest allocate => AllocateProducerIdsDecision.Decide(_latestImage, allocate),
+        BrokerRegistrationRequest { BrokerId: NodeIdDecision.NoId } query => NodeIdDecision.Decide(_latestImage, query, _context),
+        BrokerRegistrationRequest register => RegisterBrokerDecision.Decide(_latestImage, register, _context, _log.EndOffset, _context.ClusterId),
+        BrokerHeartbeatRequest beat => BrokerHeartbeatDecision.Decide(_latestImage, beat, _context),
+        AlterPartitionRequest alter => AlterPartitionDecision.Decide(_latestImage, alter, _context),
+        AssignReplicasToDirsRequest assign => AssignReplicasToDirsDecision.Decide(_latestImage, assign, _context),
+        ElectLeadersRequest elect => ElectLeadersDecision.Decide(_latestImage, elect, _context),
+        AlterPartitionReassignmentsRequest alter => AlterPartitionReassignmentsDecision.Decide(_latestImage, alter, _context),
+        UpdateFeaturesRequest update => UpdateFeaturesDecision.Decide(_latestImage, update, _context),
+        UnregisterBrokerRequest unregister => UnregisterBrokerDecision.Decide(_latestImage, unregister, _context),
+        AlterUserScramCredentialsRequest alter => AlterUserScramCredentialsDecision.Decide(_latestImage, alter),
+        SetScramKeysRequest set => AlterUserScramCredentialsDecision.SetKeys(_latestImage, set),
+        CreateAclsRequest create => CreateAclsDecision.Decide(_latestImage, create, _context),
+        DeleteAclsRequest delete => DeleteAclsDecision.Decide(_latestImage, delete),
+        CreateDelegationTokenRequest create => TokenDecisions.Create(_latestImage, create, _context),
+        RenewDelegationTokenRequest renew => TokenDecisions.Renew(_latestImage, renew, _context),
+        ExpireDelegationTokenRequest expire => TokenDecisions.Expire(_latestImage, expire, _context),
+        AlterClientQuotasRequest alter => AlterClientQuotasDecision.Decide(_latestImage, alter),
+        AlterMirrorRequest alter => MirrorDecisions.Decide(_latestImage, alter, _context),
         _ => throw new ArgumentException($"The controller does not decide on {request.GetType().Name}."),
     };
 
-    private void Respond(long offset, IResponseMessage response, TaskCompletionSource<IResponseMessage> reply)
+    private void RespondWhenApplied(long offset, IResponseMessage response, TaskCompletionSource<IResponseMessage> reply)
     {
-        if (offset <= _applied)
+        if (offset <= _appliedOffset)
         {
             reply.SetResult(response);
         }
@@ -260,21 +260,21 @@ public sealed class ControllerActor : ReceiveActor, IWithTimers
 
     private void OnApplied(Applied applied)
     {
-        _applied = Math.Max(_applied, applied.Image.Offset);
-        if (applied.Image.Offset == _latest.Offset)
+        _appliedOffset = Math.Max(_appliedOffset, applied.Image.Offset);
+        if (applied.Image.Offset == _latestImage.Offset)
         {
             // Both images have the same content. Sharing the store's objects halves the memory.
-            _latest = applied.Image;
+            _latestImage = applied.Image;
         }
 
-        while (_uncommitted.TryPeek(out var next) && next.Offset <= _applied)
+        while (_uncommitted.TryPeek(out var next) && next.Offset <= _appliedOffset)
         {
             _uncommitted.Dequeue();
             next.Reply.SetResult(next.Response);
         }
     }
 
-    private void FailAll(Exception cause)
+    private void FailPendingRequests(Exception cause)
     {
         while (_uncommitted.TryDequeue(out var next))
         {

@@ -30,7 +30,7 @@ public static class AssignReplicasToDirsDecision
                     {
                         PartitionIndex = partition.PartitionIndex,
                         ErrorCode = seen.Add((topic.TopicId, partition.PartitionIndex))
-                            ? Assign(image, broker, image.FindTopic(topic.TopicId), partition.PartitionIndex, directory.Id, context, records)
+                            ? AssignReplicaToDirectory(image, broker, image.FindTopic(topic.TopicId), partition.PartitionIndex, directory.Id, context, records)
                             : ErrorCode.InvalidRequest,
                     }),
                 }),
@@ -40,7 +40,7 @@ public static class AssignReplicasToDirsDecision
         return new Decision(records, response);
     }
 
-    private static ErrorCode Assign(
+    private static ErrorCode AssignReplicaToDirectory(
         MetadataImage image, BrokerRegistration broker, TopicImage? topic, int index, Guid directory, ControllerContext context,
         List<IMessage> records)
     {
@@ -86,11 +86,11 @@ public static class AssignReplicasToDirsDecision
         {
             // The replica was in a directory that the broker no longer has. Its log started empty here, so it may lack
             // committed records.
-            record = changes.Move(topic, index, assigned, assigned, mayLack: broker.Id);
+            record = changes.ChangePartition(topic, index, assigned, assigned, mayLack: broker.Id);
         }
         else
         {
-            record = changes.Change(topic, index, assigned, assigned.Isr);
+            record = changes.ChangeIsr(topic, index, assigned, assigned.Isr);
         }
 
         record ??= new PartitionChangeRecord { TopicId = topic.Id, PartitionId = index };

@@ -16,7 +16,7 @@ internal sealed class EligibleLeaders(Func<string, int>? minInSyncReplicas)
 
     /// <summary>The wanted partition with its eligible replicas, computed from its previous state and its new ISR and replicas.</summary>
     /// <param name="mayLack">A replica that may have lost records.</param>
-    public PartitionRegistration Follow(string topic, PartitionRegistration previous, PartitionRegistration wanted, int mayLack)
+    public PartitionRegistration UpdateEligibleReplicas(string topic, PartitionRegistration previous, PartitionRegistration wanted, int mayLack)
     {
         if (minInSyncReplicas is null || wanted.Isr.Length >= Math.Min(minInSyncReplicas(topic), wanted.Replicas.Length))
         {
@@ -28,11 +28,11 @@ internal sealed class EligibleLeaders(Func<string, int>? minInSyncReplicas)
         {
             EligibleLeaderReplicas =
                 [.. completeReplicas.Where(replica => replica != mayLack && wanted.Replicas.Contains(replica) && !wanted.Isr.Contains(replica))],
-            LastKnownElr = wanted.Isr.IsEmpty ? LastToLead(previous) : previous.LastKnownElr,
+            LastKnownElr = wanted.Isr.IsEmpty ? FindLastKnownLeader(previous) : previous.LastKnownElr,
         };
     }
 
-    private static ImmutableArray<int> LastToLead(PartitionRegistration previous)
+    private static ImmutableArray<int> FindLastKnownLeader(PartitionRegistration previous)
     {
         if (previous.Leader != PartitionRegistration.NoLeader)
         {

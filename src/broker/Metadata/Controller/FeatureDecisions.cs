@@ -66,7 +66,7 @@ public static class UpdateFeaturesDecision
     private const sbyte UnsafeDowngrade = 3;
 
     /// <summary>A cluster begins at the highest levels, unless its initial voters have chosen others.</summary>
-    internal static IEnumerable<IMessage> OfNewCluster(MetadataImage image, ControllerContext context)
+    internal static IEnumerable<IMessage> CreateInitialFeatureRecords(MetadataImage image, ControllerContext context)
     {
         List<IMessage> records =
         [
@@ -75,7 +75,7 @@ public static class UpdateFeaturesDecision
                     feature => new FeatureLevelRecord { Name = feature.Name, FeatureLevel = context.InitialFeatures?[feature.Name] ?? feature.Max })
                 .Where(record => record.FeatureLevel > 0),
         ];
-        return [.. records, .. WithEligibleLeaders(image, records, context)];
+        return [.. records, .. DeriveEligibleLeaderRecords(image, records, context)];
     }
 
     public static Decision Decide(MetadataImage image, UpdateFeaturesRequest request, ControllerContext context)
@@ -84,7 +84,7 @@ public static class UpdateFeaturesDecision
         // If a feature is named twice, the last update wins, as in Kafka.
         foreach (var update in request.FeatureUpdates.GroupBy(update => update.Feature).Select(updates => updates.Last()))
         {
-            if (Validate(image, update) is { } reason)
+            if (ValidateUpdate(image, update) is { } reason)
             {
                 return Decision.Reject(new UpdateFeaturesResponse
                 {
@@ -94,23 +94,23 @@ public static class UpdateFeaturesDecision
                 });
             }
 
-            if (update.MaxVersionLevel != LevelOf(image, update.Feature))
+            if (update.MaxVersionLevel != GetFinalizedLevel(image, update.Feature))
             {
                 records.Add(new FeatureLevelRecord { Name = update.Feature, FeatureLevel = update.MaxVersionLevel });
             }
         }
 
         var response = new UpdateFeaturesResponse { ErrorMessage = null };
-        return new Decision(request.ValidateOnly ? [] : [.. records, .. WithEligibleLeaders(image, records, context)], response);
+        return new Decision(request.ValidateOnly ? [] : [.. records, .. DeriveEligibleLeaderRecords(image, records, context)], response);
     }
 
     /// <summary>The additional records for enabling or disabling eligible leader replicas.</summary>
-    private static IEnumerable<IMessage> WithEligibleLeaders(MetadataImage image, List<IMessage> records, ControllerContext context)
+    private static IEnumerable<IMessage> DeriveEligibleLeaderRecords(MetadataImage image, List<IMessage> records, ControllerContext context)
     {
         var updated = image.With(records);
         return (Features.KeepsEligibleLeaders(image), Features.KeepsEligibleLeaders(updated)) switch
         {
-            (false, true) => OneMinInSyncForAll(image, context),
+            (false, true) => UnifyMinInSyncReplicas(image, context),
             (true, false) => context.Changes(updated, _ => true).EligibilityChanged(),
             _ => [],
         };
@@ -120,7 +120,7 @@ public static class UpdateFeaturesDecision
     /// Sets one min.insync.replicas for all brokers and removes those of single brokers. The controller relies on leaders committing nothing below
     /// that number, so both must use the same.
     /// </summary>
-    private static IEnumerable<IMessage> OneMinInSyncForAll(MetadataImage image, ControllerContext context)
+    private static IEnumerable<IMessage> UnifyMinInSyncReplicas(MetadataImage image, ControllerContext context)
     {
         const string setting = InternalTopics.MinInSyncReplicas;
         foreach (var (resource, settings) in image.Configs.OrderBy(config => config.Key.Name, StringComparer.Ordinal))
@@ -144,10 +144,10 @@ public static class UpdateFeaturesDecision
     }
 
     /// <returns>0 if the feature is not finalized.</returns>
-    private static short LevelOf(MetadataImage image, string name) =>
+    private static short GetFinalizedLevel(MetadataImage image, string name) =>
         name == Features.Quorum.Name ? Features.Quorum.Max : image.Features.GetValueOrDefault(name);
 
-    private static string? Validate(MetadataImage image, UpdateFeaturesRequest.FeatureUpdateKey update)
+    private static string? ValidateUpdate(MetadataImage image, UpdateFeaturesRequest.FeatureUpdateKey update)
     {
         var level = update.MaxVersionLevel;
         var type = update.UpgradeType;
@@ -166,12 +166,12 @@ public static class UpdateFeaturesDecision
             return $"this version knows the levels {feature.Min} to {feature.Max}.";
         }
 
-        if (feature != Features.Quorum && image.Brokers.Values.FirstOrDefault(broker => !Supports(broker, feature.Name, level)) is { } unable)
+        if (feature != Features.Quorum && image.Brokers.Values.FirstOrDefault(broker => !SupportsFeatureLevel(broker, feature.Name, level)) is { } unable)
         {
             return $"broker {unable.Id} does not know it.";
         }
 
-        var current = LevelOf(image, update.Feature);
+        var current = GetFinalizedLevel(image, update.Feature);
         if (level < current)
         {
             return CheckDowngrade(feature, type);
@@ -180,7 +180,7 @@ public static class UpdateFeaturesDecision
         return level > current && type != Upgrade ? "this would be an upgrade." : null;
     }
 
-    private static bool Supports(BrokerRegistration broker, string name, short level) =>
+    private static bool SupportsFeatureLevel(BrokerRegistration broker, string name, short level) =>
         level == 0 || broker.Features.Any(feature => feature.Name == name && feature.Min <= level && level <= feature.Max);
 
     /// <remarks>

@@ -35,14 +35,14 @@ public static class InitialFeatures
     /// <exception cref="FormatException">A release, a feature or a level is unknown, or the levels do not go together.</exception>
     public static ImmutableSortedDictionary<string, short> Choose(string? release, string features)
     {
-        var version = release is null ? Features.MetadataVersion : LevelOf(release);
+        var version = release is null ? Features.MetadataVersion : ParseReleaseLevel(release);
         var levels = Features.Supported.ToImmutableSortedDictionary(
             feature => feature.Name,
             feature => ChooseDefaultLevel(feature, version),
             StringComparer.Ordinal);
         foreach (var member in SettingDefinition.SplitList(features))
         {
-            var (name, level) = Parse(member);
+            var (name, level) = ParseFeatureLevel(member);
             if (name != Features.Quorum.Name)
             {
                 levels = levels.SetItem(name, level);
@@ -67,7 +67,7 @@ public static class InitialFeatures
         return metadataVersion >= Since.GetValueOrDefault(feature.Name) ? feature.Max : feature.Min;
     }
 
-    private static short LevelOf(string release)
+    private static short ParseReleaseLevel(string release)
     {
         var minor = string.Join('.', release.Split('.').Take(2));
         var index = Array.FindLastIndex(Releases, item => item == release || item.StartsWith(minor + "-", StringComparison.Ordinal));
@@ -79,7 +79,7 @@ public static class InitialFeatures
         return (short)(FirstLevel + index);
     }
 
-    private static (string Name, short Level) Parse(string member)
+    private static (string Name, short Level) ParseFeatureLevel(string member)
     {
         if (member.Split('=', StringSplitOptions.TrimEntries) is not [var name, var text]
             || !short.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var level))

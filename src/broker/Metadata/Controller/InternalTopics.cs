@@ -76,21 +76,21 @@ public static class InternalTopics
                 continue;
             }
 
-            var target = More(partition, usable, wantedReplicas, index);
-            if (changes.Move(topic, index, partition, Reassignment.Begin(partition, target)) is { } change)
+            var target = ExtendReplicaList(partition, usable, wantedReplicas, index);
+            if (changes.ChangePartition(topic, index, partition, Reassignment.Begin(partition, target)) is { } change)
             {
                 grown.Add(change);
             }
         }
 
-        return grown.Count == 0 && IsGrown(image, topic) ? [MinInSyncRecord(topic, MinInSyncOf(image, topic.Name, context.Settings))] : grown;
+        return grown.Count == 0 && NeedsMinInSyncSetting(image, topic) ? [CreateMinInSyncRecord(topic, MinInSyncOf(image, topic.Name, context.Settings))] : grown;
     }
 
-    private static bool IsGrown(MetadataImage image, TopicImage topic) =>
+    private static bool NeedsMinInSyncSetting(MetadataImage image, TopicImage topic) =>
         topic.Partitions.All(partition => partition.Replicas.Length >= FactorOfTwoInSync && partition.Isr.Length >= 2)
         && !image.ConfigOf(ConfigResource.Topic(topic.Name)).ContainsKey(MinInSyncReplicas);
 
-    private static ConfigRecord MinInSyncRecord(TopicImage topic, int count) => new()
+    private static ConfigRecord CreateMinInSyncRecord(TopicImage topic, int count) => new()
     {
         ResourceType = (sbyte)ConfigResourceType.Topic,
         ResourceName = topic.Name,
@@ -101,7 +101,7 @@ public static class InternalTopics
     /// <summary>
     /// The current replicas followed by new ones, preferring racks without a replica. Each partition starts its search at a different broker.
     /// </summary>
-    private static ImmutableArray<int> More(PartitionRegistration partition, List<BrokerRegistration> usable, int wanted, int start)
+    private static ImmutableArray<int> ExtendReplicaList(PartitionRegistration partition, List<BrokerRegistration> usable, int wanted, int start)
     {
         var replicas = partition.Replicas;
         var others = Enumerable.Range(0, usable.Count).Select(step => usable[(start + step) % usable.Count])

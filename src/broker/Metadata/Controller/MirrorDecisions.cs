@@ -18,11 +18,11 @@ public static class MirrorDecisions
         var mirror = image.Mirrors.ByName.GetValueOrDefault(request.Mirror);
         var decision = (MirrorAction)request.Action switch
         {
-            MirrorAction.Start => Start(image, mirror, request),
+            MirrorAction.Start => StartMirror(image, mirror, request),
             _ when mirror is null => Reject(ErrorCode.ResourceNotFound, $"There is no mirror '{request.Mirror}'."),
-            MirrorAction.Change => Store(image, mirror with { Settings = SettingsAfter(mirror, request) }),
-            MirrorAction.Stop => Stop(image, mirror, deleteTopics: request.IsFinal),
-            MirrorAction.Pause or MirrorAction.Resume or MirrorAction.Switch or MirrorAction.Return => OfTopics(image, mirror, request, context),
+            MirrorAction.Change => ValidateAndStoreMirror(image, mirror with { Settings = SettingsAfter(mirror, request) }),
+            MirrorAction.Stop => StopMirror(image, mirror, deleteTopics: request.IsFinal),
+            MirrorAction.Pause or MirrorAction.Resume or MirrorAction.Switch or MirrorAction.Return => DecideTopicAction(image, mirror, request, context),
             _ => MirrorSupervisorDecisions.Decide(image, mirror, request, context),
         };
         if (request.ValidateOnly || decision.Records.Count == 0)
@@ -31,7 +31,7 @@ public static class MirrorDecisions
         }
 
         // One append, so that no broker sees a new mirror or a switch while it still gives out the producer ids of a cluster without mirrors.
-        return decision with { Records = [.. MirrorIdentities.Reserve(image, [request.SourceClusterId], context), .. decision.Records] };
+        return decision with { Records = [.. MirrorIdentities.ReserveSlot(image, [request.SourceClusterId], context), .. decision.Records] };
     }
 
     /// <summary>The settings that a start or a change would give a mirror.</summary>
@@ -40,7 +40,7 @@ public static class MirrorDecisions
             .With(request.Settings.Select(setting => KeyValuePair.Create(setting.Name, setting.Value)));
 
     /// <summary>The records that go with the deletion of topics. Their mirrors remember the names, or they would create the topics again.</summary>
-    internal static IEnumerable<IMessage> Forget(MetadataImage image, IEnumerable<Guid> deleted)
+    internal static IEnumerable<IMessage> ForgetDeletedTopics(MetadataImage image, IEnumerable<Guid> deleted)
     {
         var records = new List<IMessage>();
         var mirroredTopics = deleted.Select(image.Mirrors.Find).OfType<MirroredTopic>();
@@ -62,10 +62,10 @@ public static class MirrorDecisions
     internal static Decision Accept(IEnumerable<IMessage> records, IEnumerable<MirroredTopic> topics) =>
         new([.. records], new AlterMirrorResponse { Topics = [.. topics.Select(topic => topic.Name)] });
 
-    internal static MirroredTopic Moved(MirroredTopic topic, MirrorState state, ControllerContext context) =>
+    internal static MirroredTopic TransitionTopic(MirroredTopic topic, MirrorState state, ControllerContext context) =>
         topic with { State = state, Epoch = topic.Epoch + 1, Since = context.Time.GetUtcNow(), Note = null };
 
-    private static Decision Start(MetadataImage image, MirrorImage? existing, AlterMirrorRequest request)
+    private static Decision StartMirror(MetadataImage image, MirrorImage? existing, AlterMirrorRequest request)
     {
         var settings = SettingsAfter(null, request);
         if (existing is not null)
@@ -97,10 +97,10 @@ public static class MirrorDecisions
             return Reject(ErrorCode.PolicyViolation, $"A cluster may have {MaxMirrors} mirrors.");
         }
 
-        return Store(image, new MirrorImage(request.Mirror, settings, request.SourceClusterId, IsPaused: false));
+        return ValidateAndStoreMirror(image, new MirrorImage(request.Mirror, settings, request.SourceClusterId, IsPaused: false));
     }
 
-    private static Decision Store(MetadataImage image, MirrorImage mirror)
+    private static Decision ValidateAndStoreMirror(MetadataImage image, MirrorImage mirror)
     {
         var settings = mirror.Settings.All;
         if (settings.Count > MaxSettings || settings.Keys.Any(name => name.Length is 0 or > TopicNames.MaxLength))
@@ -118,7 +118,7 @@ public static class MirrorDecisions
         return Accept(MirrorRecords.Write(image, mirror), []);
     }
 
-    private static Decision Stop(MetadataImage image, MirrorImage mirror, bool deleteTopics)
+    private static Decision StopMirror(MetadataImage image, MirrorImage mirror, bool deleteTopics)
     {
         var topics = image.Mirrors.TopicsOf(mirror.Name).ToList();
         if (topics.Find(topic => topic.State is not (MirrorState.Following or MirrorState.Switched)) is { } busy)
@@ -135,7 +135,7 @@ public static class MirrorDecisions
         {
             return Reject(
                 ErrorCode.InvalidRequest,
-                $"{SubjectOf(following)} not cut over. To keep such topics: milena mirror switch {mirror.Name} --all. "
+                $"{DescribeTopicsAsSubject(following)} not cut over. To keep such topics: milena mirror switch {mirror.Name} --all. "
                 + "To delete them here, add --delete-topics.");
         }
 
@@ -149,7 +149,7 @@ public static class MirrorDecisions
             following);
     }
 
-    private static Decision OfTopics(MetadataImage image, MirrorImage mirror, AlterMirrorRequest request, ControllerContext context)
+    private static Decision DecideTopicAction(MetadataImage image, MirrorImage mirror, AlterMirrorRequest request, ControllerContext context)
     {
         var action = (MirrorAction)request.Action;
         var all = image.Mirrors.TopicsOf(mirror.Name).ToDictionary(topic => topic.Name);
@@ -162,8 +162,8 @@ public static class MirrorDecisions
         var topics = names.Where(all.ContainsKey).Select(name => all[name]).ToList();
         return action switch
         {
-            MirrorAction.Switch => Switch(image, topics, request, context),
-            MirrorAction.Return => Return(image, topics, finish: request.IsFinal, context),
+            MirrorAction.Switch => StartCutover(image, topics, request, context),
+            MirrorAction.Return => AdvanceFailback(image, topics, finish: request.IsFinal, context),
             _ when names.Count == 0 => Accept(MirrorRecords.Write(image, mirror with { IsPaused = action == MirrorAction.Pause }), []),
             MirrorAction.Pause => Accept(topics.SelectMany(topic => MirrorRecords.Write(image, topic, isPaused: true)), topics),
             _ when mirror.IsPaused => Reject(ErrorCode.InvalidRequest, $"All of it is paused. Resume it first: milena mirror resume {mirror.Name}"),
@@ -174,7 +174,7 @@ public static class MirrorDecisions
         };
     }
 
-    private static Decision Switch(MetadataImage image, List<MirroredTopic> topics, AlterMirrorRequest request, ControllerContext context)
+    private static Decision StartCutover(MetadataImage image, List<MirroredTopic> topics, AlterMirrorRequest request, ControllerContext context)
     {
         var isForced = request.IsFinal;
         var states = topics.ToLookup(topic => topic.State);
@@ -189,12 +189,12 @@ public static class MirrorDecisions
         var id = context.NewId().ToString("N");
         var timeout = Math.Max(0, request.PatienceMs).ToString(CultureInfo.InvariantCulture);
         var switching = following.Concat(inCutover.Where(topic => isForced && !topic.IsForced)).Select(topic =>
-            Moved(topic, isForced ? MirrorState.Sealing : MirrorState.CatchingUp, context) with
+            TransitionTopic(topic, isForced ? MirrorState.Sealing : MirrorState.CatchingUp, context) with
             {
                 IsForced = isForced,
                 Marks = topic.Marks.SetItem(MirrorMarks.Switch, id).SetItem(MirrorMarks.SwitchTimeout, timeout),
             });
-        var staying = inFailback.Select(topic => Moved(topic, MirrorState.Switched, context));
+        var staying = inFailback.Select(topic => TransitionTopic(topic, MirrorState.Switched, context));
         return Accept(switching.Concat(staying).SelectMany(topic => MirrorRecords.Write(image, topic)), topics);
     }
 
@@ -204,35 +204,35 @@ public static class MirrorDecisions
     {
         if (inFailback.Count > 0)
         {
-            return $"{SubjectOf(inFailback)} in failback. To end that, even if the source lacks records, add --now.";
+            return $"{DescribeTopicsAsSubject(inFailback)} in failback. To end that, even if the source lacks records, add --now.";
         }
 
         var paused = following.FindAll(topic => topic.IsPaused);
         if (paused.Count > 0)
         {
-            return $"{SubjectOf(paused)} paused, and cannot get the last records.";
+            return $"{DescribeTopicsAsSubject(paused)} paused, and cannot get the last records.";
         }
 
         if (inCutover.Count > 0 && following.Count > 0)
         {
-            return $"{SubjectOf(inCutover)} in another cutover. Wait for its end.";
+            return $"{DescribeTopicsAsSubject(inCutover)} in another cutover. Wait for its end.";
         }
 
         return null;
     }
 
-    private static Decision Return(MetadataImage image, List<MirroredTopic> topics, bool finish, ControllerContext context)
+    private static Decision AdvanceFailback(MetadataImage image, List<MirroredTopic> topics, bool finish, ControllerContext context)
     {
         var state = finish ? MirrorState.HandingBack : MirrorState.Returning;
         if (topics.FindAll(topic => topic.State < MirrorState.Switched) is { Count: > 0 } others)
         {
-            return Reject(ErrorCode.InvalidRequest, $"{SubjectOf(others)} not cut over, and still the source's.");
+            return Reject(ErrorCode.InvalidRequest, $"{DescribeTopicsAsSubject(others)} not cut over, and still the source's.");
         }
 
         return Accept(
-            topics.Where(topic => topic.State != state).SelectMany(topic => MirrorRecords.Write(image, Moved(topic, state, context))), topics);
+            topics.Where(topic => topic.State != state).SelectMany(topic => MirrorRecords.Write(image, TransitionTopic(topic, state, context))), topics);
     }
 
-    private static string SubjectOf(List<MirroredTopic> topics) =>
+    private static string DescribeTopicsAsSubject(List<MirroredTopic> topics) =>
         topics.Count == 1 ? $"The topic '{topics[0].Name}' is" : $"'{topics[0].Name}' and {topics.Count - 1} more of the topics are";
 }

@@ -38,11 +38,11 @@ public static class MirrorIdentities
 
     /// <summary>Gives a slot to a cluster whose mirrors a version without slots has started, also if they are stopped by now.</summary>
     internal static IReadOnlyList<IMessage> Reconcile(MetadataImage image, ControllerContext context) =>
-        image.Mirrors is { IsEmpty: true, FirstEpochs.IsEmpty: true } ? [] : Reserve(image, [], context);
+        image.Mirrors is { IsEmpty: true, FirstEpochs.IsEmpty: true } ? [] : ReserveSlot(image, [], context);
 
     /// <summary>The record that gives the cluster its slot; none if it has one.</summary>
     /// <param name="newSources">The cluster ids of sources that the image does not have yet.</param>
-    internal static IReadOnlyList<IMessage> Reserve(MetadataImage image, IEnumerable<string> newSources, ControllerContext context)
+    internal static IReadOnlyList<IMessage> ReserveSlot(MetadataImage image, IEnumerable<string> newSources, ControllerContext context)
     {
         if (SlotOf(image) is not null)
         {
@@ -50,9 +50,9 @@ public static class MirrorIdentities
         }
 
         // A source need not tell its slot: its cluster id does. The odd slots are for clusters whose id gives the same one as a source's.
-        var preferred = PreferredSlot(context.ClusterId);
+        var preferred = ComputePreferredSlot(context.ClusterId);
         var sources = image.Mirrors.ByName.Values.Select(mirror => mirror.SourceClusterId).Concat(newSources);
-        var slot = sources.Any(source => PreferredSlot(source) == preferred) ? preferred + 1 : preferred;
+        var slot = sources.Any(source => ComputePreferredSlot(source) == preferred) ? preferred + 1 : preferred;
 
         // The random start keeps apart the producers of clusters that know nothing of each other, such as two mirrors of one source.
         var next = FirstSlotProducerId + (slot * ProducerIdsPerSlot) + context.Random.NextInt64(ProducerIdsPerSlot / 2);
@@ -83,6 +83,6 @@ public static class MirrorIdentities
 
     private static bool IsInSlot(long producerId) => producerId >= FirstSlotProducerId;
 
-    private static int PreferredSlot(string clusterId) =>
+    private static int ComputePreferredSlot(string clusterId) =>
         2 * (int)(BinaryPrimitives.ReadUInt32BigEndian(SHA256.HashData(Encoding.UTF8.GetBytes(clusterId))) % (Slots / 2));
 }

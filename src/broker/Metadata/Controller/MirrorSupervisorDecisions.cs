@@ -32,7 +32,7 @@ internal static class MirrorSupervisorDecisions
 
         if ((MirrorAction)request.Action == MirrorAction.AddTopics)
         {
-            return Add(image, mirror, request, context);
+            return AddMirroredTopics(image, mirror, request, context);
         }
 
         var topics = new List<(MirroredTopic Stored, AlterMirrorRequest.AlteredTopic Wanted)>();
@@ -48,10 +48,10 @@ internal static class MirrorSupervisorDecisions
 
         return (MirrorAction)request.Action switch
         {
-            MirrorAction.AddPartitions => Grow(image, request, context),
-            MirrorAction.Move => Move(image, topics, (MirrorState)request.State, context),
+            MirrorAction.AddPartitions => AddPartitions(image, request, context),
+            MirrorAction.Move => ChangeTopicStates(image, topics, (MirrorState)request.State, context),
             MirrorAction.Mark => Accept(
-                topics.SelectMany(topic => Mark(image, topic.Stored, topic.Wanted))
+                topics.SelectMany(topic => UpdateTopicMarks(image, topic.Stored, topic.Wanted))
                     .Concat(request.Settings.Select(mark => MirrorRecords.Mark(mirror, mark.Name, mark.Value))),
                 []),
             MirrorAction.Halt => Accept(
@@ -62,7 +62,7 @@ internal static class MirrorSupervisorDecisions
     }
 
     /// <summary>A topic and its place in the mirror are one append, so that no client can write to it in between.</summary>
-    private static Decision Add(MetadataImage image, MirrorImage mirror, AlterMirrorRequest request, ControllerContext context)
+    private static Decision AddMirroredTopics(MetadataImage image, MirrorImage mirror, AlterMirrorRequest request, ControllerContext context)
     {
         if (request.Topics.Find(topic => mirror.Deleted.Contains(topic.Name) || !mirror.Settings.TakesTopic(topic.Name)) is { } unwanted)
         {
@@ -110,7 +110,7 @@ internal static class MirrorSupervisorDecisions
         return Accept(topics.SelectMany(topic => MirrorRecords.Write(image, topic)).Concat(created.Records), topics);
     }
 
-    private static Decision Grow(MetadataImage image, AlterMirrorRequest request, ControllerContext context)
+    private static Decision AddPartitions(MetadataImage image, AlterMirrorRequest request, ControllerContext context)
     {
         var grown = CreatePartitionsDecision.Decide(
             image,
@@ -129,13 +129,13 @@ internal static class MirrorSupervisorDecisions
         return Accept(grown.Records, []);
     }
 
-    private static Decision Move(
+    private static Decision ChangeTopicStates(
         MetadataImage image, List<(MirroredTopic Stored, AlterMirrorRequest.AlteredTopic Wanted)> topics, MirrorState to, ControllerContext context)
     {
         var records = new List<IMessage>();
         foreach (var (stored, wanted) in topics)
         {
-            if (!MayMove(stored, to))
+            if (!IsLegalTransition(stored, to))
             {
                 return Reject(ErrorCode.InvalidRequest, $"The topic '{stored.Name}' cannot go from {stored.State} to {to}.");
             }
@@ -146,7 +146,7 @@ internal static class MirrorSupervisorDecisions
                 return Reject(ErrorCode.InvalidUpdateVersion, $"The topic '{stored.Name}' has got partitions meanwhile.");
             }
 
-            var moved = Moved(stored, to, context) with
+            var moved = TransitionTopic(stored, to, context) with
             {
                 Note = ErrorText.Clip(wanted.Note),
                 IsForced = stored.IsForced && to != MirrorState.Following,
@@ -179,7 +179,7 @@ internal static class MirrorSupervisorDecisions
     }
 
     /// <remarks>A forced sealing has aborted transactions, so its log is no longer the source's.</remarks>
-    private static bool MayMove(MirroredTopic topic, MirrorState to) => (topic.State, to) switch
+    private static bool IsLegalTransition(MirroredTopic topic, MirrorState to) => (topic.State, to) switch
     {
         (MirrorState.CatchingUp, MirrorState.Following or MirrorState.Sealing) => true,
         (MirrorState.Sealing, MirrorState.Following) => !topic.IsForced,
@@ -189,7 +189,7 @@ internal static class MirrorSupervisorDecisions
         _ => false,
     };
 
-    private static IEnumerable<IMessage> Mark(MetadataImage image, MirroredTopic topic, AlterMirrorRequest.AlteredTopic wanted)
+    private static IEnumerable<IMessage> UpdateTopicMarks(MetadataImage image, MirroredTopic topic, AlterMirrorRequest.AlteredTopic wanted)
     {
         var marked = topic with
         {

@@ -23,13 +23,13 @@ public static class MixedVersionGuard
 
         var reason = $"Broker {broker.Id} runs an earlier version, which cannot read users, ACLs and quotas. "
             + $"Upgrade it first, or, if it is gone, have the cluster forget it: milena cluster forget {broker.Id}.";
-        return Decision.Reject(Respond(request, reason));
+        return Decision.Reject(CreateRejection(request, reason));
     }
 
     /// <summary>Finds a broker that cannot read these records. All versions that can also register <see cref="Features.ShareVersionName"/>.</summary>
     public static BrokerRegistration? Find(MetadataImage image) => image.FindBrokerWithout(Features.ShareVersionName);
 
-    private static IResponseMessage Respond(IRequestMessage request, string reason) => request switch
+    private static IResponseMessage CreateRejection(IRequestMessage request, string reason) => request switch
     {
         AlterUserScramCredentialsRequest alter => new AlterUserScramCredentialsResponse
         {

@@ -23,18 +23,18 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
     /// keep its last member.
     /// </summary>
     public IEnumerable<IMessage> BrokerLeft(int brokerId) =>
-        from entry in All()
+        from entry in EnumeratePartitions()
         where entry.Partition.Isr.Contains(brokerId) || entry.Partition.Leader == brokerId
-        let change = Move(entry.Topic, entry.Index, entry.Partition, entry.Partition with { Isr = Without(entry.Partition.Isr, brokerId) })
+        let change = ChangePartition(entry.Topic, entry.Index, entry.Partition, entry.Partition with { Isr = RemoveFromIsr(entry.Partition.Isr, brokerId) })
         where change is not null
         select change;
 
     /// <summary>The broker may have lost records. It is eligible nowhere and leaves each ISR, unless the ISR must keep its last member.</summary>
     public IEnumerable<IMessage> BrokerLostRecords(int brokerId) =>
-        from entry in All()
+        from entry in EnumeratePartitions()
         where entry.Partition.Isr.Contains(brokerId) || entry.Partition.Leader == brokerId || entry.Partition.EligibleLeaderReplicas.Contains(brokerId)
-        let wanted = entry.Partition with { Isr = Without(entry.Partition.Isr, brokerId) }
-        let change = Move(entry.Topic, entry.Index, entry.Partition, wanted, mayLack: brokerId)
+        let wanted = entry.Partition with { Isr = RemoveFromIsr(entry.Partition.Isr, brokerId) }
+        let change = ChangePartition(entry.Topic, entry.Index, entry.Partition, wanted, mayLack: brokerId)
         where change is not null
         select change;
 
@@ -42,7 +42,7 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
     /// Some of the broker's log directories are offline. The replicas in them lose leadership and leave the ISR, unless it must keep its last member.
     /// </summary>
     public IEnumerable<IMessage> DirectoriesFailed(int brokerId) =>
-        from entry in All()
+        from entry in EnumeratePartitions()
         where entry.Partition.Isr.Contains(brokerId) || entry.Partition.Leader == brokerId
         where !image.HasOnlineReplica(entry.Partition, brokerId)
         let change = ReplicaFailed(entry.Topic, entry.Index, entry.Partition, brokerId)
@@ -52,37 +52,37 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
     /// <summary>The directory of a broker's replica is offline.</summary>
     /// <returns>Null when nothing changes.</returns>
     public PartitionChangeRecord? ReplicaFailed(TopicImage topic, int index, PartitionRegistration partition, int brokerId) =>
-        Change(topic, index, partition, Without(partition.Isr, brokerId));
+        ChangeIsr(topic, index, partition, RemoveFromIsr(partition.Isr, brokerId));
 
     /// <summary>The broker may lead again: elects leaders for its partitions that have none.</summary>
     public IEnumerable<IMessage> OnBrokerActive(int brokerId) =>
-        from entry in All()
+        from entry in EnumeratePartitions()
         where entry.Partition.Leader == PartitionRegistration.NoLeader && entry.Partition.Replicas.Contains(brokerId)
-        let change = Change(entry.Topic, entry.Index, entry.Partition, entry.Partition.Isr)
+        let change = ChangeIsr(entry.Topic, entry.Index, entry.Partition, entry.Partition.Isr)
         where change is not null
         select change;
 
     /// <summary>Elects leaders for the partitions that have none, after unclean elections were allowed.</summary>
     public IEnumerable<IMessage> ElectMissingLeaders() =>
-        from entry in All()
+        from entry in EnumeratePartitions()
         where entry.Partition.Leader == PartitionRegistration.NoLeader
-        let change = Change(entry.Topic, entry.Index, entry.Partition, entry.Partition.Isr)
+        let change = ChangeIsr(entry.Topic, entry.Index, entry.Partition, entry.Partition.Isr)
         where change is not null
         select change;
 
     /// <summary>Recomputes the eligible replicas after a setting or feature level changed. With the feature off, they refill an empty ISR.</summary>
     public IEnumerable<IMessage> EligibilityChanged() =>
-        from entry in All()
+        from entry in EnumeratePartitions()
         where !entry.Partition.EligibleLeaderReplicas.IsEmpty || !entry.Partition.LastKnownElr.IsEmpty
         let wanted = entry.Partition with { Isr = eligible.IsEnabled || !entry.Partition.Isr.IsEmpty ? entry.Partition.Isr : entry.Partition.Holders }
-        let change = Move(entry.Topic, entry.Index, entry.Partition, wanted)
+        let change = ChangePartition(entry.Topic, entry.Index, entry.Partition, wanted)
         where change is not null
         select change;
 
     /// <summary>Sets a partition's ISR and elects a leader if necessary. Completes a reassignment whose new replicas are all in sync.</summary>
     /// <returns>Null when nothing changes.</returns>
-    public PartitionChangeRecord? Change(TopicImage topic, int index, PartitionRegistration previous, ImmutableArray<int> isr) =>
-        Move(topic, index, previous, previous with { Isr = isr });
+    public PartitionChangeRecord? ChangeIsr(TopicImage topic, int index, PartitionRegistration previous, ImmutableArray<int> isr) =>
+        ChangePartition(topic, index, previous, previous with { Isr = isr });
 
     /// <summary>Sets a partition's replicas, ISR or both, and elects a leader if necessary.</summary>
     /// <param name="wanted">
@@ -90,11 +90,11 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
     /// </param>
     /// <param name="mayLack">A replica that may have lost records.</param>
     /// <returns>Null when nothing changes.</returns>
-    public PartitionChangeRecord? Move(TopicImage topic, int index, PartitionRegistration previous, PartitionRegistration wanted, int mayLack = Nobody)
+    public PartitionChangeRecord? ChangePartition(TopicImage topic, int index, PartitionRegistration previous, PartitionRegistration wanted, int mayLack = Nobody)
     {
-        var withEligibleReplicas = eligible.Follow(topic.Name, previous, Reassignment.EndIfDone(wanted), mayLack);
+        var withEligibleReplicas = eligible.UpdateEligibleReplicas(topic.Name, previous, Reassignment.EndIfDone(wanted), mayLack);
         var withLeader = ElectLeader(topic, previous, withEligibleReplicas, mayLack);
-        return Record(topic, index, previous, withLeader);
+        return CreateChangeRecord(topic, index, previous, withLeader);
     }
 
     /// <summary>Keeps the leader if it can. Otherwise tries the ISR, the eligible replicas, and an unclean election.</summary>
@@ -105,22 +105,22 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
             return wanted with { Leader = previous.Leader };
         }
 
-        var inSyncLeader = FirstToLead(previous, wanted, wanted.Isr.Contains);
+        var inSyncLeader = FindFirstElectableReplica(previous, wanted, wanted.Isr.Contains);
         if (inSyncLeader != PartitionRegistration.NoLeader)
         {
             return wanted with { Leader = inSyncLeader };
         }
 
-        var eligibleLeader = FirstToLead(previous, wanted, wanted.EligibleLeaderReplicas.Contains);
+        var eligibleLeader = FindFirstElectableReplica(previous, wanted, wanted.EligibleLeaderReplicas.Contains);
         if (eligibleLeader != PartitionRegistration.NoLeader)
         {
             // An eligible replica holds all committed records. Later records on other replicas were never acknowledged
             // to an acks=all producer.
-            return eligible.Follow(topic.Name, previous, wanted with { Leader = eligibleLeader, Isr = [eligibleLeader] }, mayLack);
+            return eligible.UpdateEligibleReplicas(topic.Name, previous, wanted with { Leader = eligibleLeader, Isr = [eligibleLeader] }, mayLack);
         }
 
         // An unclean election loses the records that only the absent ISR members have, so the topic must allow it.
-        var uncleanLeader = FirstToLead(previous, wanted, replica => MayLeadUncleanly(topic, wanted, replica));
+        var uncleanLeader = FindFirstElectableReplica(previous, wanted, replica => MayLeadUncleanly(topic, wanted, replica));
         if (uncleanLeader == PartitionRegistration.NoLeader)
         {
             return wanted with { Leader = PartitionRegistration.NoLeader };
@@ -150,18 +150,18 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
 
         var first = previous.Replicas[0];
         var placed = previous with { Directories = previous.Directories.SetItem(0, image.Brokers[first].LogDirectories[0]) };
-        var record = Move(topic, index, placed, placed with { Isr = [first] });
+        var record = ChangePartition(topic, index, placed, placed with { Isr = [first] });
         record?.Directories = [.. placed.Directories];
         return record;
     }
 
     /// <summary>Makes the preferred replica the leader, if it can lead and does not yet.</summary>
-    public PartitionChangeRecord? Prefer(TopicImage topic, int index, PartitionRegistration previous)
+    public PartitionChangeRecord? ElectPreferredLeader(TopicImage topic, int index, PartitionRegistration previous)
     {
         var preferred = previous.Replicas[0];
         if (preferred != previous.Leader && previous.Isr.Contains(preferred) && MayLead(previous, preferred))
         {
-            return Record(topic, index, previous, previous with { Leader = preferred });
+            return CreateChangeRecord(topic, index, previous, previous with { Leader = preferred });
         }
 
         return null;
@@ -178,7 +178,7 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         {
             if (previous.Leader != PartitionRegistration.NoLeader && previous.Isr.Contains(previous.Leader))
             {
-                return Change(topic, index, previous, previous.Isr.Remove(replica));
+                return ChangeIsr(topic, index, previous, previous.Isr.Remove(replica));
             }
 
             return null;
@@ -187,10 +187,10 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         var at = previous.Replicas.IndexOf(replica);
         var next = previous.Replicas.Skip(at + 1).Concat(previous.Replicas.Take(at)).Where(other => previous.Isr.Contains(other) && MayLead(previous, other))
             .Append(PartitionRegistration.NoLeader).First();
-        return next != PartitionRegistration.NoLeader ? Record(topic, index, previous, previous with { Leader = next }) : null;
+        return next != PartitionRegistration.NoLeader ? CreateChangeRecord(topic, index, previous, previous with { Leader = next }) : null;
     }
 
-    private IEnumerable<(TopicImage Topic, int Index, PartitionRegistration Partition)> All() =>
+    private IEnumerable<(TopicImage Topic, int Index, PartitionRegistration Partition)> EnumeratePartitions() =>
         from topic in image.TopicsById.Values
         from index in Enumerable.Range(0, topic.Partitions.Length)
         select (topic, index, topic.Partitions[index]);
@@ -202,7 +202,7 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         mayElectUncleanly(topic.Name)
         || (partition.Isr.IsEmpty && partition.EligibleLeaderReplicas.IsEmpty && partition.LastKnownElr.Contains(replica));
 
-    private ImmutableArray<int> Without(ImmutableArray<int> isr, int brokerId)
+    private ImmutableArray<int> RemoveFromIsr(ImmutableArray<int> isr, int brokerId)
     {
         var others = isr.Remove(brokerId);
         return others.IsEmpty && !eligible.IsEnabled ? isr : others;
@@ -211,7 +211,7 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
     /// <summary>Whether the broker may lead and its replica's log directory is online.</summary>
     private bool MayLead(PartitionRegistration previous, int brokerId) => mayLead(brokerId) && image.HasOnlineReplica(previous, brokerId);
 
-    private int FirstToLead(PartitionRegistration previous, PartitionRegistration wanted, Func<int, bool> isCandidate)
+    private int FindFirstElectableReplica(PartitionRegistration previous, PartitionRegistration wanted, Func<int, bool> isCandidate)
     {
         foreach (var replica in wanted.Replicas)
         {
@@ -224,22 +224,22 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         return PartitionRegistration.NoLeader;
     }
 
-    private PartitionChangeRecord? Record(TopicImage topic, int index, PartitionRegistration previous, PartitionRegistration wanted)
+    private PartitionChangeRecord? CreateChangeRecord(TopicImage topic, int index, PartitionRegistration previous, PartitionRegistration wanted)
     {
         var record = new PartitionChangeRecord
         {
             TopicId = topic.Id,
             PartitionId = index,
-            Isr = Changed(previous.Isr, wanted.Isr),
-            Replicas = Changed(previous.Replicas, wanted.Replicas),
-            AddingReplicas = Changed(previous.AddingReplicas, wanted.AddingReplicas),
-            RemovingReplicas = Changed(previous.RemovingReplicas, wanted.RemovingReplicas),
-            EligibleLeaderReplicas = Changed(previous.EligibleLeaderReplicas, wanted.EligibleLeaderReplicas),
-            LastKnownElr = Changed(previous.LastKnownElr, wanted.LastKnownElr),
+            Isr = ToListIfChanged(previous.Isr, wanted.Isr),
+            Replicas = ToListIfChanged(previous.Replicas, wanted.Replicas),
+            AddingReplicas = ToListIfChanged(previous.AddingReplicas, wanted.AddingReplicas),
+            RemovingReplicas = ToListIfChanged(previous.RemovingReplicas, wanted.RemovingReplicas),
+            EligibleLeaderReplicas = ToListIfChanged(previous.EligibleLeaderReplicas, wanted.EligibleLeaderReplicas),
+            LastKnownElr = ToListIfChanged(previous.LastKnownElr, wanted.LastKnownElr),
         };
         if (record.Replicas is { } replicas)
         {
-            record.Directories = replicas.ConvertAll(id => previous.Replicas.Contains(id) ? previous.DirectoryOf(id) : OnlyDirectoryOf(id));
+            record.Directories = replicas.ConvertAll(id => previous.Replicas.Contains(id) ? previous.DirectoryOf(id) : GetOnlyDirectory(id));
         }
 
         // Setting the leader, even to the same broker, starts a new leader epoch. A removed replica must not continue in the old one.
@@ -262,8 +262,8 @@ internal sealed class PartitionChanges(MetadataImage image, Func<int, bool> mayL
         return record;
     }
 
-    private Guid OnlyDirectoryOf(int brokerId) => image.Brokers.GetValueOrDefault(brokerId)?.OnlyDirectory ?? DirectoryIds.Unassigned;
+    private Guid GetOnlyDirectory(int brokerId) => image.Brokers.GetValueOrDefault(brokerId)?.OnlyDirectory ?? DirectoryIds.Unassigned;
 
-    private static List<int>? Changed(ImmutableArray<int> previous, ImmutableArray<int> wanted) =>
+    private static List<int>? ToListIfChanged(ImmutableArray<int> previous, ImmutableArray<int> wanted) =>
         wanted.AsSpan().SequenceEqual(previous.AsSpan()) ? null : [.. wanted];
 }

@@ -28,8 +28,8 @@ public static class AlterPartitionDecision
             {
                 var isFirstMention = seen.Add((wanted.TopicId, partition.PartitionIndex));
                 results.Add(isFirstMention
-                    ? Alter(image, request.BrokerId, topic, partition, context, records)
-                    : Rejected(partition, ErrorCode.InvalidRequest));
+                    ? AlterIsr(image, request.BrokerId, topic, partition, context, records)
+                    : CreateRejection(partition, ErrorCode.InvalidRequest));
             }
 
             response.Topics.Add(new() { TopicId = wanted.TopicId, Partitions = results });
@@ -38,31 +38,31 @@ public static class AlterPartitionDecision
         return new Decision(records, response);
     }
 
-    private static AlterPartitionResponse.PartitionData Alter(
+    private static AlterPartitionResponse.PartitionData AlterIsr(
         MetadataImage image, int leader, TopicImage? topic, AlterPartitionRequest.PartitionData wanted, ControllerContext context,
         List<IMessage> records)
     {
         if (topic is null)
         {
-            return Rejected(wanted, ErrorCode.UnknownTopicId);
+            return CreateRejection(wanted, ErrorCode.UnknownTopicId);
         }
 
         if (topic.Find(wanted.PartitionIndex) is not { } partition)
         {
-            return Rejected(wanted, ErrorCode.UnknownTopicOrPartition);
+            return CreateRejection(wanted, ErrorCode.UnknownTopicOrPartition);
         }
 
         List<AlterPartitionRequest.BrokerState> isr = wanted.NewIsrWithEpochs.Count > 0
             ? wanted.NewIsrWithEpochs
             : wanted.NewIsr.ConvertAll(id => new AlterPartitionRequest.BrokerState { BrokerId = id, BrokerEpoch = UncheckedEpoch });
-        var error = Validate(image, leader, partition, wanted, isr);
+        var error = ValidateIsrProposal(image, leader, partition, wanted, isr);
         if (error != ErrorCode.None)
         {
-            return Rejected(wanted, error);
+            return CreateRejection(wanted, error);
         }
 
         var altered = partition with { Isr = [.. isr.Select(state => state.BrokerId)], LeaderRecoveryState = wanted.LeaderRecoveryState };
-        var change = context.Changes(image, _ => true).Move(topic, wanted.PartitionIndex, partition, altered);
+        var change = context.Changes(image, _ => true).ChangePartition(topic, wanted.PartitionIndex, partition, altered);
         if (change is not null)
         {
             records.Add(change);
@@ -71,7 +71,7 @@ public static class AlterPartitionDecision
         if (change is { Leader: >= PartitionRegistration.NoLeader })
         {
             // This ISR completes a reassignment. Removing the old replicas changes the leader, or at least the leader epoch.
-            return Rejected(wanted, ErrorCode.NewLeaderElected);
+            return CreateRejection(wanted, ErrorCode.NewLeaderElected);
         }
 
         return new()
@@ -85,7 +85,7 @@ public static class AlterPartitionDecision
         };
     }
 
-    private static ErrorCode Validate(
+    private static ErrorCode ValidateIsrProposal(
         MetadataImage image, int leader, PartitionRegistration partition, AlterPartitionRequest.PartitionData wanted,
         List<AlterPartitionRequest.BrokerState> isr)
     {
@@ -137,7 +137,7 @@ public static class AlterPartitionDecision
         && broker.IsOnline(partition.DirectoryOf(replica.BrokerId))
         && (replica.BrokerEpoch == UncheckedEpoch || replica.BrokerEpoch == broker.Epoch);
 
-    private static AlterPartitionResponse.PartitionData Rejected(AlterPartitionRequest.PartitionData partition, ErrorCode error) =>
+    private static AlterPartitionResponse.PartitionData CreateRejection(AlterPartitionRequest.PartitionData partition, ErrorCode error) =>
         new() { PartitionIndex = partition.PartitionIndex, ErrorCode = error, Isr = [] };
 }
 
@@ -156,7 +156,7 @@ public static class ElectLeadersDecision
         var changes = context.Changes(image, _ => true);
         var balanced = from topic in image.TopicsById.Values
                        from index in Enumerable.Range(0, topic.Partitions.Length)
-                       let change = changes.Prefer(topic, index, topic.Partitions[index])
+                       let change = changes.ElectPreferredLeader(topic, index, topic.Partitions[index])
                        where change is not null
                        select change;
         return [.. balanced.Take(MaxBalanced)];
@@ -183,7 +183,7 @@ public static class ElectLeadersDecision
         {
             var results = partitionsStruct.Partitions
                 .Select(index =>
-                    Elect(image.FindTopic(partitionsStruct.Topic), partitionsStruct.Topic, index, request.ElectionType, changes, records))
+                    ElectPartitionLeader(image.FindTopic(partitionsStruct.Topic), partitionsStruct.Topic, index, request.ElectionType, changes, records))
                 .Where(result => !all || result.ErrorCode != ErrorCode.ElectionNotNeeded)
                 .ToList();
             if (results.Count > 0)
@@ -195,40 +195,40 @@ public static class ElectLeadersDecision
         return new Decision([.. records.Values], response);
     }
 
-    private static ElectLeadersResponse.PartitionResultStruct Elect(
+    private static ElectLeadersResponse.PartitionResultStruct ElectPartitionLeader(
         TopicImage? topic, string name, int index, sbyte type, PartitionChanges changes, Dictionary<(string, int), IMessage> records)
     {
         if (topic?.Find(index) is not { } partition)
         {
-            return Result(
+            return CreatePartitionResult(
                 index, ErrorCode.UnknownTopicOrPartition, topic is null ? $"No such topic as {name}" : $"No such partition as {name}-{index}");
         }
 
         var isNeeded = type == Preferred ? partition.Leader != partition.Replicas[0] : partition.Leader == PartitionRegistration.NoLeader;
         if (!isNeeded)
         {
-            return Result(index, ErrorCode.ElectionNotNeeded, null);
+            return CreatePartitionResult(index, ErrorCode.ElectionNotNeeded, null);
         }
 
         var change = type == Preferred
-            ? changes.Prefer(topic, index, partition)
+            ? changes.ElectPreferredLeader(topic, index, partition)
             : ElectUncleanly(changes, topic, index, partition);
         if (change is null)
         {
-            return Result(index, type == Preferred ? ErrorCode.PreferredLeaderNotAvailable : ErrorCode.EligibleLeadersNotAvailable, null);
+            return CreatePartitionResult(index, type == Preferred ? ErrorCode.PreferredLeaderNotAvailable : ErrorCode.EligibleLeadersNotAvailable, null);
         }
 
         records[(name, index)] = change;
-        return Result(index, ErrorCode.None, null);
+        return CreatePartitionResult(index, ErrorCode.None, null);
     }
 
     private static PartitionChangeRecord? ElectUncleanly(
         PartitionChanges changes, TopicImage topic, int index, PartitionRegistration partition)
     {
-        var election = changes.Change(topic, index, partition, partition.Isr);
+        var election = changes.ChangeIsr(topic, index, partition, partition.Isr);
         return election is { Leader: >= 0 } ? election : changes.AcceptLoss(topic, index, partition);
     }
 
-    private static ElectLeadersResponse.PartitionResultStruct Result(int index, ErrorCode error, string? message) =>
+    private static ElectLeadersResponse.PartitionResultStruct CreatePartitionResult(int index, ErrorCode error, string? message) =>
         new() { PartitionId = index, ErrorCode = error, ErrorMessage = ErrorText.Clip(message) };
 }

@@ -20,12 +20,12 @@ public static class AlterClientQuotasDecision
             if (problem is null)
             {
                 var isFirstMention = seen.Add(entity!);
-                problem = isFirstMention ? Check(entity!, entry.Ops) : "Each entity must appear at most once.";
+                problem = isFirstMention ? ValidateChanges(entity!, entry.Ops) : "Each entity must appear at most once.";
             }
 
             if (problem is null)
             {
-                records.AddRange(Changes(image.Access.Quotas.GetValueOrDefault(entity!), entity!, entry.Ops));
+                records.AddRange(CreateQuotaRecords(image.Access.Quotas.GetValueOrDefault(entity!), entity!, entry.Ops));
             }
 
             response.Entries.Add(new()
@@ -40,7 +40,7 @@ public static class AlterClientQuotasDecision
         return request.ValidateOnly ? Decision.Reject(response) : new Decision(records, response);
     }
 
-    private static string? Check(QuotaEntity entity, List<AlterClientQuotasRequest.OpData> changes)
+    private static string? ValidateChanges(QuotaEntity entity, List<AlterClientQuotasRequest.OpData> changes)
     {
         if (changes.GroupBy(change => change.Key).FirstOrDefault(group => group.Count() > 1) is { } repeated)
         {
@@ -51,7 +51,7 @@ public static class AlterClientQuotasDecision
             .FirstOrDefault(problem => problem is not null);
     }
 
-    private static IEnumerable<ClientQuotaRecord> Changes(
+    private static IEnumerable<ClientQuotaRecord> CreateQuotaRecords(
         ImmutableSortedDictionary<string, double>? current, QuotaEntity entity, List<AlterClientQuotasRequest.OpData> changes)
     {
         foreach (var change in changes)

@@ -30,7 +30,7 @@ public static class AlterPartitionReassignmentsDecision
                 Name = topic.Name,
                 Partitions = topic.Partitions.ConvertAll(wanted =>
                 {
-                    var error = Reassign(image, topic.Name, wanted, request.AllowReplicationFactorChange, changes, records);
+                    var error = ReassignPartition(image, topic.Name, wanted, request.AllowReplicationFactorChange, changes, records);
                     return new AlterPartitionReassignmentsResponse.ReassignablePartitionResponse
                     {
                         PartitionIndex = wanted.PartitionIndex,
@@ -44,7 +44,7 @@ public static class AlterPartitionReassignmentsDecision
         return new Decision([.. records.Values], response);
     }
 
-    private static (ErrorCode Error, string? Message)? Reassign(
+    private static (ErrorCode Error, string? Message)? ReassignPartition(
         MetadataImage image,
         string name,
         AlterPartitionReassignmentsRequest.ReassignablePartition wanted,
@@ -63,9 +63,9 @@ public static class AlterPartitionReassignmentsDecision
         }
 
         var (error, moved) = wanted.Replicas is { } target
-            ? Begin(image, partition, target, mayChangeFactor)
-            : Cancel(partition, name, wanted.PartitionIndex);
-        if (moved is not null && changes.Move(topic, wanted.PartitionIndex, partition, moved) is { } change)
+            ? StartReassignment(image, partition, target, mayChangeFactor)
+            : CancelReassignment(partition, name, wanted.PartitionIndex);
+        if (moved is not null && changes.ChangePartition(topic, wanted.PartitionIndex, partition, moved) is { } change)
         {
             // If a request names a partition twice, the last entry wins.
             records[(name, wanted.PartitionIndex)] = change;
@@ -74,7 +74,7 @@ public static class AlterPartitionReassignmentsDecision
         return error;
     }
 
-    private static ((ErrorCode, string?)? Error, PartitionRegistration? Moved) Begin(
+    private static ((ErrorCode, string?)? Error, PartitionRegistration? Moved) StartReassignment(
         MetadataImage image, PartitionRegistration partition, List<int> target, bool mayChangeFactor)
     {
         // During a reassignment, the replication factor is that of the target.
@@ -94,7 +94,7 @@ public static class AlterPartitionReassignmentsDecision
         return (null, Reassignment.Begin(partition, assignment[0]));
     }
 
-    private static ((ErrorCode, string?)? Error, PartitionRegistration? Moved) Cancel(PartitionRegistration partition, string name, int index)
+    private static ((ErrorCode, string?)? Error, PartitionRegistration? Moved) CancelReassignment(PartitionRegistration partition, string name, int index)
     {
         if (!Reassignment.IsInProgress(partition))
         {
@@ -123,7 +123,7 @@ public static class OngoingReassignments
         var response = new ListPartitionReassignmentsResponse { ErrorMessage = null };
         foreach (var (topic, indexes) in wanted)
         {
-            var ongoing = indexes.Distinct().Select(index => Describe(topic?.Find(index), index))
+            var ongoing = indexes.Distinct().Select(index => DescribeReassignment(topic?.Find(index), index))
                 .OfType<ListPartitionReassignmentsResponse.OngoingPartitionReassignment>()
                 .ToList();
             if (ongoing.Count > 0)
@@ -135,7 +135,7 @@ public static class OngoingReassignments
         return response;
     }
 
-    private static ListPartitionReassignmentsResponse.OngoingPartitionReassignment? Describe(PartitionRegistration? partition, int index)
+    private static ListPartitionReassignmentsResponse.OngoingPartitionReassignment? DescribeReassignment(PartitionRegistration? partition, int index)
     {
         if (partition is not null && Reassignment.IsInProgress(partition))
         {

@@ -22,13 +22,13 @@ public static class ReplicaPlacer
             var leader = (start + partition) % circle.Count;
             // Followers are shifted further each time round the circle, so that the load of a lost broker spreads over all others.
             var shift = (start + partition) / circle.Count;
-            placed.Add(Replicas(circle, leader, shift, replicationFactor));
+            placed.Add(ChooseReplicas(circle, leader, shift, replicationFactor));
         }
 
         return placed.ToImmutable();
     }
 
-    private static ImmutableArray<int> Replicas(List<BrokerRegistration> circle, int leader, int shift, int replicationFactor)
+    private static ImmutableArray<int> ChooseReplicas(List<BrokerRegistration> circle, int leader, int shift, int replicationFactor)
     {
         var others = Enumerable.Range(0, circle.Count - 1)
             .Select(step => circle[(leader + 1 + ((step + shift) % (circle.Count - 1))) % circle.Count])

@@ -68,7 +68,7 @@ public static class DeleteAclsDecision
 
             var matching = image.Access.Rules.Where(rule => filter.Takes(rule.Value)).ToList();
             removed.UnionWith(matching.Select(rule => rule.Key));
-            response.FilterResults.Add(new() { ErrorMessage = null, MatchingAcls = matching.ConvertAll(rule => Matching(rule.Value)) });
+            response.FilterResults.Add(new() { ErrorMessage = null, MatchingAcls = matching.ConvertAll(rule => ToMatchingAcl(rule.Value)) });
         }
 
         if (removed.Count > CreateAclsDecision.MaxRules)
@@ -85,7 +85,7 @@ public static class DeleteAclsDecision
         return new Decision([.. removed.Order().Select(id => new RemoveAccessControlEntryRecord { Id = id })], response);
     }
 
-    private static DeleteAclsResponse.DeleteAclsMatchingAcl Matching(AccessRule rule) => new()
+    private static DeleteAclsResponse.DeleteAclsMatchingAcl ToMatchingAcl(AccessRule rule) => new()
     {
         ErrorMessage = null,
         ResourceType = (sbyte)rule.ResourceType,

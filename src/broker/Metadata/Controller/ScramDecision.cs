@@ -20,11 +20,11 @@ public static class AlterUserScramCredentialsDecision
             .GroupBy(name => name, StringComparer.Ordinal).Where(group => group.Count() > 1).Select(group => group.Key)
             .ToHashSet(StringComparer.Ordinal);
         response.Results.AddRange(repeated.Select(
-            user => Result(user, ErrorCode.DuplicateResource, "The credentials of a user can be altered only once in a request.")));
+            user => CreateUserResult(user, ErrorCode.DuplicateResource, "The credentials of a user can be altered only once in a request.")));
         foreach (var deletion in request.Deletions.Where(deletion => !repeated.Contains(deletion.Name)))
         {
             var (error, message) = ValidateDeletion(image, deletion);
-            response.Results.Add(Result(deletion.Name, error, message));
+            response.Results.Add(CreateUserResult(deletion.Name, error, message));
             if (error == ErrorCode.None)
             {
                 records.Add(new RemoveUserScramCredentialRecord { Name = deletion.Name, Mechanism = deletion.Mechanism });
@@ -34,7 +34,7 @@ public static class AlterUserScramCredentialsDecision
         foreach (var upsertion in request.Upsertions.Where(upsertion => !repeated.Contains(upsertion.Name)))
         {
             var (error, message) = ValidateUpsertion(upsertion);
-            response.Results.Add(Result(upsertion.Name, error, message));
+            response.Results.Add(CreateUserResult(upsertion.Name, error, message));
             if (error == ErrorCode.None)
             {
                 var hash = (ScramHash)upsertion.Mechanism;
@@ -143,6 +143,6 @@ public static class AlterUserScramCredentialsDecision
         return null;
     }
 
-    private static AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult Result(string user, ErrorCode error, string? message) =>
+    private static AlterUserScramCredentialsResponse.AlterUserScramCredentialsResult CreateUserResult(string user, ErrorCode error, string? message) =>
         new() { User = user, ErrorCode = error, ErrorMessage = message };
 }

@@ -36,8 +36,8 @@ public static class TokenDecisions
             return Decision.Reject(new CreateDelegationTokenResponse { ErrorCode = ErrorCode.PolicyViolation });
         }
 
-        var now = NowOf(context);
-        var max = After(now, AtMost(request.MaxLifetimeMs, context.Settings.GetLong("delegation.token.max.lifetime.ms")));
+        var now = GetNowMs(context);
+        var max = AddPeriod(now, LimitPeriod(request.MaxLifetimeMs, context.Settings.GetLong("delegation.token.max.lifetime.ms")));
         var names = request.Renewers.ConvertAll(renewer => $"{renewer.PrincipalType}:{renewer.PrincipalName}");
         var token = new IssuedToken(
             Base64Url.EncodeToString(context.NewId().ToByteArray(bigEndian: true)),
@@ -45,7 +45,7 @@ public static class TokenDecisions
             names[0],
             names[1..],
             now,
-            Math.Min(max, After(now, PeriodOf(context))),
+            Math.Min(max, AddPeriod(now, GetRenewalPeriodMs(context))),
             max);
         return new Decision(
             [AccessRecords.Of(token)],
@@ -60,49 +60,49 @@ public static class TokenDecisions
 
     public static Decision Renew(MetadataImage image, RenewDelegationTokenRequest request, ControllerContext context)
     {
-        var (records, error, expiry) = Move(Find(image, request.Hmac), AtMost(request.RenewPeriodMs, PeriodOf(context)), NowOf(context));
+        var (records, error, expiry) = ChangeExpiry(FindToken(image, request.Hmac), LimitPeriod(request.RenewPeriodMs, GetRenewalPeriodMs(context)), GetNowMs(context));
         return new Decision(records, new RenewDelegationTokenResponse { ErrorCode = error, ExpiryTimestampMs = expiry });
     }
 
     /// <summary>A negative period removes the token at once.</summary>
     public static Decision Expire(MetadataImage image, ExpireDelegationTokenRequest request, ControllerContext context)
     {
-        var token = Find(image, request.Hmac);
-        var now = NowOf(context);
+        var token = FindToken(image, request.Hmac);
+        var now = GetNowMs(context);
         var (records, error, expiry) = token is not null && request.ExpiryTimePeriodMs < 0
             ? ([new RemoveDelegationTokenRecord { TokenId = token.Id }], ErrorCode.None, now)
-            : Move(token, request.ExpiryTimePeriodMs, now);
+            : ChangeExpiry(token, request.ExpiryTimePeriodMs, now);
         return new Decision(records, new ExpireDelegationTokenResponse { ErrorCode = error, ExpiryTimestampMs = expiry });
     }
 
     /// <summary>Removes expired tokens.</summary>
     public static IReadOnlyList<IMessage> Sweep(MetadataImage image, ControllerContext context) =>
     [
-        .. image.Access.Tokens.Values.Where(token => token.ExpiryMs <= NowOf(context)).Take(MaxSwept)
+        .. image.Access.Tokens.Values.Where(token => token.ExpiryMs <= GetNowMs(context)).Take(MaxSwept)
             .Select(token => new RemoveDelegationTokenRecord { TokenId = token.Id })
     ];
 
-    private static (IMessage[] Records, ErrorCode Error, long ExpiryMs) Move(IssuedToken? token, long periodMs, long now)
+    private static (IMessage[] Records, ErrorCode Error, long ExpiryMs) ChangeExpiry(IssuedToken? token, long periodMs, long now)
     {
         if (token is null || token.ExpiryMs <= now)
         {
             return ([], token is null ? ErrorCode.DelegationTokenNotFound : ErrorCode.DelegationTokenExpired, -1);
         }
 
-        var moved = token with { ExpiryMs = Math.Min(token.MaxMs, After(now, periodMs)) };
+        var moved = token with { ExpiryMs = Math.Min(token.MaxMs, AddPeriod(now, periodMs)) };
         return ([AccessRecords.Of(moved)], ErrorCode.None, moved.ExpiryMs);
     }
 
-    private static IssuedToken? Find(MetadataImage image, ReadOnlyMemory<byte> id) =>
+    private static IssuedToken? FindToken(MetadataImage image, ReadOnlyMemory<byte> id) =>
         image.Access.Tokens.GetValueOrDefault(Encoding.UTF8.GetString(id.Span));
 
-    private static long NowOf(ControllerContext context) => context.Time.GetUtcNow().ToUnixTimeMilliseconds();
+    private static long GetNowMs(ControllerContext context) => context.Time.GetUtcNow().ToUnixTimeMilliseconds();
 
-    private static long PeriodOf(ControllerContext context) => context.Settings.GetLong("delegation.token.expiry.time.ms");
+    private static long GetRenewalPeriodMs(ControllerContext context) => context.Settings.GetLong("delegation.token.expiry.time.ms");
 
     /// <summary>A client that asks for no positive time gets the most.</summary>
-    private static long AtMost(long askedMs, long maxMs) => askedMs > 0 ? Math.Min(askedMs, maxMs) : maxMs;
+    private static long LimitPeriod(long askedMs, long maxMs) => askedMs > 0 ? Math.Min(askedMs, maxMs) : maxMs;
 
     /// <summary>Ends in the year 9999 at the latest, which clients can still show.</summary>
-    private static long After(long now, long periodMs) => now + Math.Min(periodMs, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds() - now);
+    private static long AddPeriod(long now, long periodMs) => now + Math.Min(periodMs, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds() - now);
 }

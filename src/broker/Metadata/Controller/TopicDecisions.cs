@@ -26,8 +26,8 @@ public static class CreateTopicsDecision
         {
             var destination = request.ValidateOnly ? [] : records;
             var result = repeated.Contains(topic.Name)
-                ? Rejection(topic.Name, ErrorCode.InvalidRequest, "Duplicate topic name.")
-                : Create(image, topic, context, collisionKeys, created, partitions, destination);
+                ? CreateRejection(topic.Name, ErrorCode.InvalidRequest, "Duplicate topic name.")
+                : CreateTopic(image, topic, context, collisionKeys, created, partitions, destination);
             partitions += Math.Max(0, result.NumPartitions);
             response.Topics.Add(result);
         }
@@ -35,7 +35,7 @@ public static class CreateTopicsDecision
         return new Decision(records, response);
     }
 
-    private static CreateTopicsResponse.CreatableTopicResult Create(
+    private static CreateTopicsResponse.CreatableTopicResult CreateTopic(
         MetadataImage image,
         CreateTopicsRequest.CreatableTopic topic,
         ControllerContext context,
@@ -46,31 +46,31 @@ public static class CreateTopicsDecision
     {
         if (!TopicNames.TryValidate(topic.Name, out var wrongName))
         {
-            return Rejection(topic.Name, ErrorCode.InvalidTopicException, wrongName);
+            return CreateRejection(topic.Name, ErrorCode.InvalidTopicException, wrongName);
         }
 
         if (image.FindTopic(topic.Name) is not null)
         {
-            return Rejection(topic.Name, ErrorCode.TopicAlreadyExists, $"Topic '{topic.Name}' already exists.");
+            return CreateRejection(topic.Name, ErrorCode.TopicAlreadyExists, $"Topic '{topic.Name}' already exists.");
         }
 
         var key = TopicNames.CollisionKey(topic.Name);
         var rivals = key.Contains('_') ? existing.Value[key] : [];
         if ((rivals.FirstOrDefault() ?? created.GetValueOrDefault(key)) is { } rival)
         {
-            return Rejection(topic.Name, ErrorCode.InvalidTopicException,
+            return CreateRejection(topic.Name, ErrorCode.InvalidTopicException,
                 $"The name '{topic.Name}' collides with the topic {rival}: metrics do not tell '.' from '_'. Choose another name.");
         }
 
         if ((CheckConfigs(image, topic, context) ?? ScheduleTopics.CheckNew(image, topic, context.ServiceTopics)) is { } wrongConfig)
         {
-            return Rejection(topic.Name, ErrorCode.InvalidConfig, wrongConfig);
+            return CreateRejection(topic.Name, ErrorCode.InvalidConfig, wrongConfig);
         }
 
-        var (error, message) = Assign(image, topic, context, partitionsBefore, out var assignment);
+        var (error, message) = AssignReplicas(image, topic, context, partitionsBefore, out var assignment);
         if (error != ErrorCode.None)
         {
-            return Rejection(topic.Name, error, message);
+            return CreateRejection(topic.Name, error, message);
         }
 
         var id = context.NewId();
@@ -115,7 +115,7 @@ public static class CreateTopicsDecision
             ?? TopicSettingRules.CheckTier(ImmutableDictionary<string, string>.Empty, configs, context.Settings);
     }
 
-    private static (ErrorCode Error, string Message) Assign(
+    private static (ErrorCode Error, string Message) AssignReplicas(
         MetadataImage image, CreateTopicsRequest.CreatableTopic topic, ControllerContext context, int partitionsBefore,
         out ImmutableArray<ImmutableArray<int>> assignment)
     {
@@ -162,7 +162,7 @@ public static class CreateTopicsDecision
         return PartitionAssignment.PlaceNew(image, partitions, replicationFactor, context, out assignment);
     }
 
-    private static CreateTopicsResponse.CreatableTopicResult Rejection(string name, ErrorCode error, string message) =>
+    private static CreateTopicsResponse.CreatableTopicResult CreateRejection(string name, ErrorCode error, string message) =>
         new() { Name = name, ErrorCode = error, ErrorMessage = ErrorText.Clip(message) };
 }
 
@@ -205,7 +205,7 @@ public static class DeleteTopicsDecision
             response.Responses.Add(new() { Name = topic.Name, TopicId = topic.Id });
         }
 
-        return new Decision([.. records, .. MirrorDecisions.Forget(image, removed)], response);
+        return new Decision([.. records, .. MirrorDecisions.ForgetDeletedTopics(image, removed)], response);
     }
 
     /// <summary>The response for a topic that does not exist.</summary>
@@ -244,7 +244,7 @@ public static class CreatePartitionsDecision
         {
             var (error, message) = repeated.Contains(topic.Name)
                 ? (ErrorCode.InvalidRequest, "Duplicate topic name.")
-                : Grow(image, topic, context, isOfMirror, added);
+                : AddPartitions(image, topic, context, isOfMirror, added);
             response.Results.Add(new()
             {
                 Name = topic.Name,
@@ -256,7 +256,7 @@ public static class CreatePartitionsDecision
         return new Decision(request.ValidateOnly ? [] : added, response);
     }
 
-    private static (ErrorCode Error, string Message) Grow(
+    private static (ErrorCode Error, string Message) AddPartitions(
         MetadataImage image, CreatePartitionsRequest.CreatePartitionsTopic request, ControllerContext context,
         bool isOfMirror, List<IMessage> records)
     {

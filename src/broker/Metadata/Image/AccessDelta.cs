@@ -23,11 +23,11 @@ internal sealed class AccessDelta(AccessImage image)
         {
             case UserScramCredentialRecord credential:
                 // Copy the bytes, so that the image does not keep the whole batch alive.
-                Set(credential.Name, credential.Mechanism, new ScramCredential(
+                SetCredential(credential.Name, credential.Mechanism, new ScramCredential(
                     credential.Salt.ToArray(), credential.StoredKey.ToArray(), credential.ServerKey.ToArray(), credential.Iterations));
                 return true;
             case RemoveUserScramCredentialRecord removed:
-                Set(removed.Name, removed.Mechanism, null);
+                SetCredential(removed.Name, removed.Mechanism, null);
                 return true;
             case AccessControlEntryRecord rule:
                 _rules[rule.Id] = new AccessRule(
@@ -76,7 +76,7 @@ internal sealed class AccessDelta(AccessImage image)
         return new AccessImage(users, rules, quotas) { Tokens = tokens };
     }
 
-    private void Set(string user, sbyte mechanism, ScramCredential? credential)
+    private void SetCredential(string user, sbyte mechanism, ScramCredential? credential)
     {
         var hash = (ScramHash)mechanism;
         var known = _users.GetValueOrDefault(user) ?? UserCredentials.None;

@@ -60,7 +60,7 @@ public sealed class MetadataDelta(MetadataImage image)
                 Replay(change);
                 break;
             case UnregisterBrokerRecord unregistered:
-                BrokerOf(unregistered.BrokerId);
+                GetRegisteredBroker(unregistered.BrokerId);
                 _brokers.Remove(unregistered.BrokerId);
                 break;
             case ProducerIdsRecord producerIds:
@@ -118,11 +118,11 @@ public sealed class MetadataDelta(MetadataImage image)
         };
     }
 
-    private TopicInProgress Change(Guid id)
+    private TopicInProgress GetTopicForUpdate(Guid id)
     {
         if (!_changedTopics.TryGetValue(id, out var topic))
         {
-            var existing = Existing(id);
+            var existing = GetExistingTopic(id);
             topic = new TopicInProgress(existing.Name, [.. existing.Partitions]);
             _changedTopics.Add(id, topic);
         }
@@ -130,7 +130,7 @@ public sealed class MetadataDelta(MetadataImage image)
         return topic;
     }
 
-    private TopicImage Existing(Guid id)
+    private TopicImage GetExistingTopic(Guid id)
     {
         if (_deletedTopics.ContainsKey(id) || image.FindTopic(id) is not { } topic)
         {
@@ -140,7 +140,7 @@ public sealed class MetadataDelta(MetadataImage image)
         return topic;
     }
 
-    private BrokerRegistration BrokerOf(int id)
+    private BrokerRegistration GetRegisteredBroker(int id)
     {
         if (!_brokers.TryGetValue(id, out var broker))
         {
@@ -163,7 +163,7 @@ public sealed class MetadataDelta(MetadataImage image)
 
     private void Replay(PartitionRecord record)
     {
-        var partitions = Change(record.TopicId).Partitions;
+        var partitions = GetTopicForUpdate(record.TopicId).Partitions;
         ImmutableArray<int> replicas = [.. record.Replicas];
         var registration = new PartitionRegistration(
             replicas,
@@ -197,7 +197,7 @@ public sealed class MetadataDelta(MetadataImage image)
     private void Replay(PartitionChangeRecord record)
     {
         const int unchanged = -2;
-        var partitions = Change(record.TopicId).Partitions;
+        var partitions = GetTopicForUpdate(record.TopicId).Partitions;
         if (record.PartitionId < 0 || record.PartitionId >= partitions.Count)
         {
             throw new InvalidDataException(
@@ -248,7 +248,7 @@ public sealed class MetadataDelta(MetadataImage image)
         }
         else
         {
-            var topic = Existing(record.TopicId);
+            var topic = GetExistingTopic(record.TopicId);
             _deletedTopics.Add(topic.Id, topic);
             name = topic.Name;
         }
@@ -293,7 +293,7 @@ public sealed class MetadataDelta(MetadataImage image)
     {
         // Kafka's encoding of the two flags: -1 clears, 0 leaves as it is, 1 sets.
         static bool ApplyFlagChange(sbyte change, bool current) => change == 0 ? current : change > 0;
-        var old = BrokerOf(record.BrokerId);
+        var old = GetRegisteredBroker(record.BrokerId);
         _brokers[record.BrokerId] = old with
         {
             Fenced = ApplyFlagChange(record.Fenced, old.Fenced),

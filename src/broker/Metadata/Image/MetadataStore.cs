@@ -72,7 +72,7 @@ public sealed class MetadataStore
 
         var image = delta.Apply(lastOffset, epoch);
         var change = isSnapshot
-            ? Replacing(_current, image, delta)
+            ? DescribeSnapshotChange(_current, image, delta)
             : new ImageChange(image, delta.ChangedTopics, delta.DeletedTopics, delta.ChangedConfigs);
         lock (_notifyLock)
         {
@@ -83,11 +83,11 @@ public sealed class MetadataStore
             }
         }
 
-        NotifyListeners(image.Offset);
+        CompleteWaitersUpTo(image.Offset);
         _changed.Notify();
     }
 
-    private void NotifyListeners(long offset)
+    private void CompleteWaitersUpTo(long offset)
     {
         lock (_waitingLock)
         {
@@ -101,7 +101,7 @@ public sealed class MetadataStore
     }
 
     /// <summary>A snapshot does not list deletions, so they are found by comparing with the previous image.</summary>
-    private static ImageChange Replacing(MetadataImage before, MetadataImage after, MetadataDelta delta)
+    private static ImageChange DescribeSnapshotChange(MetadataImage before, MetadataImage after, MetadataDelta delta)
     {
         var deletedTopics = before.TopicsById.Values.Where(topic => after.FindTopic(topic.Id) is null).ToList();
         var deletedConfigs = before.Configs.Keys.Where(resource => !after.Configs.ContainsKey(resource));

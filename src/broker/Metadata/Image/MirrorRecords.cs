@@ -32,11 +32,11 @@ internal static class MirrorRecords
 
         var mirrors = before.ByName;
         var topics = before.Topics;
-        var stale = NamesIn(changed, TopicPrefix).Select(Guid.Parse).ToHashSet();
-        foreach (var name in NamesIn(changed, MirrorPrefix))
+        var stale = FindNamesWithPrefix(changed, TopicPrefix).Select(Guid.Parse).ToHashSet();
+        foreach (var name in FindNamesWithPrefix(changed, MirrorPrefix))
         {
             var old = mirrors.GetValueOrDefault(name);
-            var mirror = configs.TryGetValue(OfMirror(name), out var values) ? ReadMirror(name, values, old) : null;
+            var mirror = configs.TryGetValue(GetMirrorResource(name), out var values) ? ReadMirror(name, values, old) : null;
             mirrors = mirror is null ? mirrors.Remove(name) : mirrors.SetItem(name, mirror);
             if (old?.IsPaused != mirror?.IsPaused)
             {
@@ -47,13 +47,13 @@ internal static class MirrorRecords
 
         foreach (var id in stale)
         {
-            topics = configs.TryGetValue(OfTopic(id), out var values) ? topics.SetItem(id, ReadTopic(id, values, mirrors)) : topics.Remove(id);
+            topics = configs.TryGetValue(GetTopicResource(id), out var values) ? topics.SetItem(id, ReadTopic(id, values, mirrors)) : topics.Remove(id);
         }
 
         var epochs = before.FirstEpochs;
-        foreach (var id in NamesIn(changed, EpochsPrefix).Select(Guid.Parse))
+        foreach (var id in FindNamesWithPrefix(changed, EpochsPrefix).Select(Guid.Parse))
         {
-            epochs = configs.TryGetValue(OfEpochs(id), out var values)
+            epochs = configs.TryGetValue(GetEpochsResource(id), out var values)
                 ? epochs.SetItem(id, [.. ReadList(values).Select(epoch => (int)epoch)])
                 : epochs.Remove(id);
         }
@@ -74,69 +74,69 @@ internal static class MirrorRecords
     /// <param name="minEpoch">The leader epoch to which earlier records of the same append have raised the partitions.</param>
     public static IEnumerable<IMessage> BumpLeaderEpochs(MetadataImage image, TopicImage topic, int minEpoch) =>
     [
-        .. Difference(image, OfEpochs(topic.Id), WriteList(topic.Partitions.Select(partition => Math.Max(partition.LeaderEpoch, minEpoch) + 1L))),
+        .. CreateChangeRecords(image, GetEpochsResource(topic.Id), WriteList(topic.Partitions.Select(partition => Math.Max(partition.LeaderEpoch, minEpoch) + 1L))),
         .. topic.Partitions.Select(
             (partition, index) => new PartitionChangeRecord { TopicId = topic.Id, PartitionId = index, Leader = partition.Leader }),
     ];
 
-    public static IEnumerable<IMessage> RemoveEpochs(MetadataImage image, Guid topicId) => Difference(image, OfEpochs(topicId), []);
+    public static IEnumerable<IMessage> RemoveEpochs(MetadataImage image, Guid topicId) => CreateChangeRecords(image, GetEpochsResource(topicId), []);
 
     /// <summary>The record that adds a forced switch to the topic's own settings, where it outlives the mirror.</summary>
     public static IMessage Fork(MetadataImage image, string topic, DateTimeOffset time, IEnumerable<long> startOffsets)
     {
         var resource = new ConfigResource(ConfigResourceType.Topic, topic);
         var forks = TopicForks.Parse(image.ConfigOf(resource).GetValueOrDefault(TopicForks.Setting));
-        return RecordOf(resource, TopicForks.Setting, forks.Add(time, startOffsets).ToString());
+        return CreateConfigRecord(resource, TopicForks.Setting, forks.Add(time, startOffsets).ToString());
     }
 
     /// <summary>The records that store a mirror.</summary>
-    public static IEnumerable<IMessage> Write(MetadataImage image, MirrorImage mirror) => Difference(image, OfMirror(mirror.Name),
+    public static IEnumerable<IMessage> Write(MetadataImage image, MirrorImage mirror) => CreateChangeRecords(image, GetMirrorResource(mirror.Name),
     [
         ("cluster", mirror.SourceClusterId),
-        ("paused", Flag(mirror.IsPaused)),
+        ("paused", FormatFlag(mirror.IsPaused)),
         .. mirror.Settings.All.Select(setting => (SettingPrefix + setting.Key, (string?)setting.Value)),
-        .. mirror.Deleted.Select(topic => (DeletedPrefix + topic, Flag(true))),
+        .. mirror.Deleted.Select(topic => (DeletedPrefix + topic, FormatFlag(true))),
         .. mirror.Marks.Select(mark => (MarkPrefix + mark.Key, (string?)mark.Value)),
     ]);
 
     /// <summary>The record that sets or removes one mark of a mirror, which may have thousands.</summary>
-    public static IMessage Mark(MirrorImage mirror, string name, string? value) => RecordOf(OfMirror(mirror.Name), MarkPrefix + name, value);
+    public static IMessage Mark(MirrorImage mirror, string name, string? value) => CreateConfigRecord(GetMirrorResource(mirror.Name), MarkPrefix + name, value);
 
     /// <summary>The records that store a topic.</summary>
     /// <param name="isPaused">Whether the topic itself is paused; null leaves that as it is.</param>
-    public static IEnumerable<IMessage> Write(MetadataImage image, MirroredTopic topic, bool? isPaused = null) => Difference(image, OfTopic(topic.Id),
+    public static IEnumerable<IMessage> Write(MetadataImage image, MirroredTopic topic, bool? isPaused = null) => CreateChangeRecords(image, GetTopicResource(topic.Id),
     [
         ("mirror", topic.Mirror),
         ("name", topic.Name),
         ("source", topic.SourceTopicId.ToString("N")),
-        ("state", Text((long)topic.State)),
-        ("epoch", Text(topic.Epoch)),
-        ("since", Text(topic.Since.ToUnixTimeMilliseconds())),
-        ("forced", Flag(topic.IsForced)),
-        ("paused", Flag(isPaused ?? image.ConfigOf(OfTopic(topic.Id)).ContainsKey("paused"))),
+        ("state", FormatNumber((long)topic.State)),
+        ("epoch", FormatNumber(topic.Epoch)),
+        ("since", FormatNumber(topic.Since.ToUnixTimeMilliseconds())),
+        ("forced", FormatFlag(topic.IsForced)),
+        ("paused", FormatFlag(isPaused ?? image.ConfigOf(GetTopicResource(topic.Id)).ContainsKey("paused"))),
         ("note", topic.Note),
         .. WriteList(topic.SwitchOffsets),
         .. topic.Marks.Select(mark => (MarkPrefix + mark.Key, (string?)mark.Value)),
     ]);
 
-    public static IEnumerable<IMessage> Remove(MetadataImage image, MirrorImage mirror) => Difference(image, OfMirror(mirror.Name), []);
+    public static IEnumerable<IMessage> Remove(MetadataImage image, MirrorImage mirror) => CreateChangeRecords(image, GetMirrorResource(mirror.Name), []);
 
-    public static IEnumerable<IMessage> Remove(MetadataImage image, MirroredTopic topic) => Difference(image, OfTopic(topic.Id), []);
+    public static IEnumerable<IMessage> Remove(MetadataImage image, MirroredTopic topic) => CreateChangeRecords(image, GetTopicResource(topic.Id), []);
 
-    private static ConfigResource OfMirror(string name) => new(ConfigResourceType.Broker, MirrorPrefix + name);
+    private static ConfigResource GetMirrorResource(string name) => new(ConfigResourceType.Broker, MirrorPrefix + name);
 
-    private static ConfigResource OfTopic(Guid id) => new(ConfigResourceType.Broker, TopicPrefix + id.ToString("N"));
+    private static ConfigResource GetTopicResource(Guid id) => new(ConfigResourceType.Broker, TopicPrefix + id.ToString("N"));
 
-    private static ConfigResource OfEpochs(Guid id) => new(ConfigResourceType.Broker, EpochsPrefix + id.ToString("N"));
+    private static ConfigResource GetEpochsResource(Guid id) => new(ConfigResourceType.Broker, EpochsPrefix + id.ToString("N"));
 
     /// <summary>A number for each partition.</summary>
     private static IEnumerable<(string Name, string? Value)> WriteList(IEnumerable<long> numbers) => numbers.Chunk(OffsetsPerValue)
-        .Select((chunk, index) => (OffsetsPrefix + Text(index).PadLeft(6, '0'), (string?)string.Join(',', chunk.Select(Text))));
+        .Select((chunk, index) => (OffsetsPrefix + FormatNumber(index).PadLeft(6, '0'), (string?)string.Join(',', chunk.Select(FormatNumber))));
 
     private static IEnumerable<long> ReadList(ImmutableSortedDictionary<string, string> values) =>
-        Below(values, OffsetsPrefix).OrderBy(chunk => Number(chunk.Key)).SelectMany(chunk => chunk.Value.Split(',')).Select(Number);
+        GetValuesWithPrefix(values, OffsetsPrefix).OrderBy(chunk => ParseNumber(chunk.Key)).SelectMany(chunk => chunk.Value.Split(',')).Select(ParseNumber);
 
-    private static IEnumerable<string> NamesIn(IEnumerable<ConfigResource> resources, string prefix) =>
+    private static IEnumerable<string> FindNamesWithPrefix(IEnumerable<ConfigResource> resources, string prefix) =>
         from resource in resources
         where resource.Type == ConfigResourceType.Broker && resource.Name.StartsWith(prefix, StringComparison.Ordinal)
         select resource.Name[prefix.Length..];
@@ -144,12 +144,12 @@ internal static class MirrorRecords
     private static MirrorImage ReadMirror(string name, ImmutableSortedDictionary<string, string> values, MirrorImage? old)
     {
         // Settings that have not changed keep their compiled patterns.
-        var settings = new MirrorSettings(Below(values, SettingPrefix));
+        var settings = new MirrorSettings(GetValuesWithPrefix(values, SettingPrefix));
         return new MirrorImage(
             name, settings.Equals(old?.Settings) ? old.Settings : settings, values.GetValueOrDefault("cluster", ""), values.ContainsKey("paused"))
         {
-            Deleted = Below(values, DeletedPrefix).Keys.ToImmutableSortedSet(StringComparer.Ordinal),
-            Marks = Below(values, MarkPrefix),
+            Deleted = GetValuesWithPrefix(values, DeletedPrefix).Keys.ToImmutableSortedSet(StringComparer.Ordinal),
+            Marks = GetValuesWithPrefix(values, MarkPrefix),
         };
     }
 
@@ -162,39 +162,39 @@ internal static class MirrorRecords
             id,
             mirror,
             values.TryGetValue("source", out var source) ? Guid.Parse(source) : Guid.Empty,
-            (MirrorState)Number(values.GetValueOrDefault("state", "0")),
-            (int)Number(values.GetValueOrDefault("epoch", "0")),
+            (MirrorState)ParseNumber(values.GetValueOrDefault("state", "0")),
+            (int)ParseNumber(values.GetValueOrDefault("epoch", "0")),
             values.ContainsKey("forced"),
             values.ContainsKey("paused") || mirrors.GetValueOrDefault(mirror) is { IsPaused: true })
         {
             Name = values.GetValueOrDefault("name", ""),
-            Since = DateTimeOffset.FromUnixTimeMilliseconds(Number(values.GetValueOrDefault("since", "0"))),
+            Since = DateTimeOffset.FromUnixTimeMilliseconds(ParseNumber(values.GetValueOrDefault("since", "0"))),
             Note = values.GetValueOrDefault("note"),
             SwitchOffsets = [.. ReadList(values)],
-            Marks = Below(values, MarkPrefix),
+            Marks = GetValuesWithPrefix(values, MarkPrefix),
         };
     }
 
-    private static ImmutableDictionary<string, string> Below(ImmutableSortedDictionary<string, string> values, string prefix) =>
+    private static ImmutableDictionary<string, string> GetValuesWithPrefix(ImmutableSortedDictionary<string, string> values, string prefix) =>
         values.Where(value => value.Key.StartsWith(prefix, StringComparison.Ordinal))
             .ToImmutableDictionary(value => value.Key[prefix.Length..], value => value.Value);
 
-    private static IEnumerable<IMessage> Difference(MetadataImage image, ConfigResource resource, IEnumerable<(string Name, string? Value)> values)
+    private static IEnumerable<IMessage> CreateChangeRecords(MetadataImage image, ConfigResource resource, IEnumerable<(string Name, string? Value)> values)
     {
         var stored = image.ConfigOf(resource);
         var wanted = values.ToDictionary(value => value.Name, value => value.Value);
         return
             from name in wanted.Keys.Union(stored.Keys).Order(StringComparer.Ordinal)
             where wanted.GetValueOrDefault(name) != stored.GetValueOrDefault(name)
-            select RecordOf(resource, name, wanted.GetValueOrDefault(name));
+            select CreateConfigRecord(resource, name, wanted.GetValueOrDefault(name));
     }
 
-    private static ConfigRecord RecordOf(ConfigResource resource, string name, string? value) =>
+    private static ConfigRecord CreateConfigRecord(ConfigResource resource, string name, string? value) =>
         new() { ResourceType = (sbyte)resource.Type, ResourceName = resource.Name, Name = name, Value = value };
 
-    private static string? Flag(bool isSet) => isSet ? "true" : null;
+    private static string? FormatFlag(bool isSet) => isSet ? "true" : null;
 
-    private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
+    private static string FormatNumber(long number) => number.ToString(CultureInfo.InvariantCulture);
 
-    private static long Number(string text) => long.Parse(text, CultureInfo.InvariantCulture);
+    private static long ParseNumber(string text) => long.Parse(text, CultureInfo.InvariantCulture);
 }

@@ -68,12 +68,12 @@ public sealed class LocalMetadataLog : IMetadataLog
         }
 
         var from = restored?.Id.EndOffset ?? 0;
-        Replay(listener, from);
+        ReplayLog(listener, from);
         _bytesSinceSnapshot = _log.BytesBetween(from, _log.LogEndOffset);
         _epoch++;
         _log.AssignLeaderEpoch(_epoch);
         _committing = SupervisedLoop.Ends(error => Resign(listener, error))
-            .StartThread("milena.metadata", () => Commit(listener), CancellationToken.None);
+            .StartThread("milena.metadata", () => RunCommitLoop(listener), CancellationToken.None);
         listener.BecameLeader(_epoch);
     }
 
@@ -90,13 +90,13 @@ public sealed class LocalMetadataLog : IMetadataLog
         }
 
         var batch = MetadataRecords.ToBatch(records, _environment.Clock.GetUtcNow().ToUnixTimeMilliseconds());
-        var result = Write(batch, epoch);
+        var result = WriteBatch(batch, epoch);
         if (result.Error != ErrorCode.None)
         {
             throw new InvalidOperationException($"The metadata log refused its own batch: {result.Error}");
         }
 
-        if (!TryQueue(new Appended(records, result.LastOffset, batch.Length)))
+        if (!TryQueueForCommit(new Appended(records, result.LastOffset, batch.Length)))
         {
             throw new NotControllerException("The metadata log ended while it was appended to.");
         }
@@ -119,12 +119,12 @@ public sealed class LocalMetadataLog : IMetadataLog
 
     public async ValueTask DisposeAsync()
     {
-        End();
+        StopAcceptingAppends();
         await _committing;
         CloseLog();
     }
 
-    private bool TryQueue(Appended appended)
+    private bool TryQueueForCommit(Appended appended)
     {
         lock (_gate)
         {
@@ -140,7 +140,7 @@ public sealed class LocalMetadataLog : IMetadataLog
     }
 
     /// <summary>Stops accepting appends. Queued ones are still committed if the disk allows it.</summary>
-    private void End()
+    private void StopAcceptingAppends()
     {
         lock (_gate)
         {
@@ -149,7 +149,7 @@ public sealed class LocalMetadataLog : IMetadataLog
         }
     }
 
-    private AppendResult Write(byte[] batch, int epoch)
+    private AppendResult WriteBatch(byte[] batch, int epoch)
     {
         try
         {
@@ -162,7 +162,7 @@ public sealed class LocalMetadataLog : IMetadataLog
         {
             // Wake the committing thread, which may be idle: it must report the loss of leadership.
             _failure = e;
-            End();
+            StopAcceptingAppends();
             throw;
         }
     }
@@ -183,12 +183,12 @@ public sealed class LocalMetadataLog : IMetadataLog
     /// <summary>After a disk error or a record that cannot be applied, this node's image no longer advances, so the node must not lead.</summary>
     private void Resign(IMetadataLogListener listener, Exception cause)
     {
-        End();
+        StopAcceptingAppends();
         listener.LostLeadership(cause);
     }
 
     /// <summary>One flush commits all that was appended before it. On a thread of its own, because it waits for the disk.</summary>
-    private void Commit(IMetadataLogListener listener)
+    private void RunCommitLoop(IMetadataLogListener listener)
     {
         while (TakeAppended() is { Length: > 0 } batch)
         {
@@ -224,7 +224,7 @@ public sealed class LocalMetadataLog : IMetadataLog
     }
 
     /// <summary>Passes the records to the listener in their original batches.</summary>
-    private void Replay(IMetadataLogListener listener, long from)
+    private void ReplayLog(IMetadataLogListener listener, long from)
     {
         var decided = new List<IMessage>();
         var current = default(RecordBatchHeader);

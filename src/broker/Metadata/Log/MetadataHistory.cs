@@ -57,10 +57,10 @@ internal sealed class MetadataHistory
     /// <exception cref="InvalidDataException">
     /// Records between the snapshot and the log's start are missing, or a later version wrote the snapshot.
     /// </exception>
-    public Snapshot? Restore(Snapshot? alreadyRead = null) => Guarded(() =>
+    public Snapshot? Restore(Snapshot? alreadyRead = null) => RunReportingDiskErrors(() =>
     {
         _snapshots.DeleteParts();
-        var snapshot = NewestIntact(alreadyRead);
+        var snapshot = ReadNewestIntactSnapshot(alreadyRead);
         var endOffset = snapshot?.Id.EndOffset ?? 0;
         if (Log.LogStartOffset > endOffset)
         {
@@ -69,7 +69,7 @@ internal sealed class MetadataHistory
                 + "restore the folder from a copy.");
         }
 
-        if (snapshot is not null && !Holds(snapshot.Id))
+        if (snapshot is not null && !LogMatchesSnapshot(snapshot.Id))
         {
             // Corruption or a crash cut off the log's end, or a crash came before a fetched snapshot replaced a diverged log. Discarding the log is
             // safe: the snapshot holds all committed records up to its end, and the later records of a diverged log can never be committed.
@@ -110,7 +110,7 @@ internal sealed class MetadataHistory
         }
 
         var began = _environment.Clock.GetTimestamp();
-        _snapshots.Write(id, TimestampOf(image.Offset), ImageRecords.Of(image), voters);
+        _snapshots.Write(id, ReadTimestampAt(image.Offset), ImageRecords.Of(image), voters);
         var elapsed = _environment.Clock.GetElapsedTime(began);
         MetadataEvents.SnapshotWritten(_environment.Logger, id.FileName, image.TopicsById.Count, _snapshots.LengthOf(id), elapsed);
         return id;
@@ -135,7 +135,7 @@ internal sealed class MetadataHistory
         var wholeLog = Log.LogStartOffset == 0;
         // The history starts at offset 0 or at the oldest snapshot. The snapshot after that becomes its new start.
         var newStart = wholeLog ? 0 : 1;
-        if (all.Count <= newStart || !IsTooMuch(all, next: all[newStart]))
+        if (all.Count <= newStart || !ExceedsRetention(all, next: all[newStart]))
         {
             return false;
         }
@@ -157,19 +157,19 @@ internal sealed class MetadataHistory
     /// <summary>
     /// Whether the log matches the snapshot. Two logs with a record of the same epoch at the same offset are equal up to that offset.
     /// </summary>
-    private bool Holds(SnapshotId snapshot)
+    private bool LogMatchesSnapshot(SnapshotId snapshot)
     {
         if (Log.LogStartOffset == snapshot.EndOffset)
         {
             // The log starts at the snapshot's end, so check its first record: a leader that has the snapshot's last record never
             // writes in an earlier epoch.
-            return Log.LogEndOffset == snapshot.EndOffset || HeaderAt(snapshot.EndOffset)?.LeaderEpoch >= snapshot.Epoch;
+            return Log.LogEndOffset == snapshot.EndOffset || ReadHeaderAt(snapshot.EndOffset)?.LeaderEpoch >= snapshot.Epoch;
         }
 
-        return Log.LogEndOffset >= snapshot.EndOffset && HeaderAt(snapshot.EndOffset - 1)?.LeaderEpoch == snapshot.Epoch;
+        return Log.LogEndOffset >= snapshot.EndOffset && ReadHeaderAt(snapshot.EndOffset - 1)?.LeaderEpoch == snapshot.Epoch;
     }
 
-    private Snapshot? NewestIntact(Snapshot? alreadyRead)
+    private Snapshot? ReadNewestIntactSnapshot(Snapshot? alreadyRead)
     {
         foreach (var id in _snapshots.All().Reverse())
         {
@@ -191,7 +191,7 @@ internal sealed class MetadataHistory
     }
 
     /// <param name="next">The snapshot with which the history would begin afterwards.</param>
-    private bool IsTooMuch(IReadOnlyList<SnapshotId> all, SnapshotId next)
+    private bool ExceedsRetention(IReadOnlyList<SnapshotId> all, SnapshotId next)
     {
         var bytes = Log.SizeInBytes + all.Sum(_snapshots.LengthOf);
         if (_settings.MaxRetentionBytes >= 0 && bytes > _settings.MaxRetentionBytes)
@@ -203,16 +203,16 @@ internal sealed class MetadataHistory
         return _settings.MaxRetentionMs >= 0 && _snapshots.TryReadTimestamp(next) is { } written && now - written > _settings.MaxRetentionMs;
     }
 
-    private long TimestampOf(long offset) => HeaderAt(offset)?.MaxTimestamp ?? _environment.Clock.GetUtcNow().ToUnixTimeMilliseconds();
+    private long ReadTimestampAt(long offset) => ReadHeaderAt(offset)?.MaxTimestamp ?? _environment.Clock.GetUtcNow().ToUnixTimeMilliseconds();
 
-    private RecordBatchHeader? HeaderAt(long offset)
+    private RecordBatchHeader? ReadHeaderAt(long offset)
     {
         using var slice = Log.Read(offset, long.MaxValue, RecordBatchHeader.Size, atLeastOneBatch: true, out _);
         Span<byte> bytes = stackalloc byte[RecordBatchHeader.Size];
         return slice?.Read(0, bytes) == bytes.Length && RecordBatchHeader.TryRead(bytes, out var header) == ErrorCode.None ? header : null;
     }
 
-    private T Guarded<T>(Func<T> function)
+    private T RunReportingDiskErrors<T>(Func<T> function)
     {
         try
         {

@@ -22,7 +22,7 @@ public static class MetadataRecords
 
     public static byte[] Encode(IMessage record)
     {
-        var (type, version) = TypeOf(record);
+        var (type, version) = GetTypeAndVersion(record);
         using var buffer = new MessageBuffer();
         var writer = new ProtocolWriter(buffer);
         writer.WriteUnsignedVarint(FrameVersion);
@@ -44,12 +44,12 @@ public static class MetadataRecords
 
         var type = reader.ReadUnsignedVarint();
         var version = reader.ReadUnsignedVarint();
-        record = type <= (uint)short.MaxValue && version <= (uint)short.MaxValue ? TryRead((short)type, (short)version, ref reader) : null;
+        record = type <= (uint)short.MaxValue && version <= (uint)short.MaxValue ? TryReadRecordBody((short)type, (short)version, ref reader) : null;
         // A later version may have given the same bytes another meaning.
-        return record is not null && reader.IsAtEnd && version <= TypeOf(record).Version;
+        return record is not null && reader.IsAtEnd && version <= GetTypeAndVersion(record).Version;
     }
 
-    private static IMessage? TryRead(short type, short version, ref ProtocolReader reader) => type switch
+    private static IMessage? TryReadRecordBody(short type, short version, ref ProtocolReader reader) => type switch
     {
         RegisterBrokerRecord.ApiKey when RegisterBrokerRecord.TryRead(ref reader, version, out var read) => read,
         UnregisterBrokerRecord.ApiKey when UnregisterBrokerRecord.TryRead(ref reader, version, out var read) => read,
@@ -72,7 +72,7 @@ public static class MetadataRecords
         _ => null,
     };
 
-    private static (short Type, short Version) TypeOf(IMessage record) => record switch
+    private static (short Type, short Version) GetTypeAndVersion(IMessage record) => record switch
     {
         RegisterBrokerRecord => (RegisterBrokerRecord.ApiKey, RegisterBrokerRecord.HighestVersion),
         UnregisterBrokerRecord => (UnregisterBrokerRecord.ApiKey, UnregisterBrokerRecord.HighestVersion),

@@ -15,7 +15,7 @@ public static class ControlRecords
         using var builder = new RecordBatchBuilder { IsControl = true };
         foreach (var record in records)
         {
-            var (type, version) = TypeOf(record);
+            var (type, version) = GetTypeAndVersion(record);
             var key = new byte[KeyBytes];
             BinaryPrimitives.WriteInt16BigEndian(key.AsSpan(2), (short)type);
             builder.Add(nowMs, key, MessageBuffer.Encode(record, version));
@@ -49,7 +49,7 @@ public static class ControlRecords
         return found;
     }
 
-    private static (ControlRecordType Type, short Version) TypeOf(IMessage record) => record switch
+    private static (ControlRecordType Type, short Version) GetTypeAndVersion(IMessage record) => record switch
     {
         LeaderChangeMessage change => (ControlRecordType.LeaderChange, change.Version),
         KRaftVersionRecord version => (ControlRecordType.KRaftVersion, version.Version),

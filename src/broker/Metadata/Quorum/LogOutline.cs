@@ -29,7 +29,7 @@ public sealed class LogOutline
     public long FlushedOffset { get; private set; }
 
     /// <summary>The epoch of the last record below <see cref="FlushedOffset"/>; 0 when there is none.</summary>
-    public int FlushedEpoch => FlushedOffset == EndOffset ? LastEpoch : EpochAt(FlushedOffset - 1);
+    public int FlushedEpoch => FlushedOffset == EndOffset ? LastEpoch : FindEpochAt(FlushedOffset - 1);
 
     /// <summary>The newest snapshot on this replica's disk; null when there is none.</summary>
     public SnapshotId? Snapshot { get; private set; }
@@ -142,8 +142,8 @@ public sealed class LogOutline
 
         StartOffset = snapshot.EndOffset;
         StartEpoch = snapshot.Epoch;
-        _epochs.RemoveRange(0, CountBefore(_epochs.ConvertAll(epoch => epoch.StartOffset)));
-        _voterSets.RemoveRange(0, CountBefore(_voterSets.ConvertAll(declared => declared.Offset + 1)));
+        _epochs.RemoveRange(0, CountSupersededEntries(_epochs.ConvertAll(epoch => epoch.StartOffset)));
+        _voterSets.RemoveRange(0, CountSupersededEntries(_voterSets.ConvertAll(declared => declared.Offset + 1)));
         if (EndOffset == StartOffset)
         {
             _epochs.Clear();
@@ -153,7 +153,7 @@ public sealed class LogOutline
     /// <summary>
     /// Whether the log contains all that the snapshot does. Two logs with a record of the same epoch at the same offset are equal up to that offset.
     /// </summary>
-    public bool Holds(SnapshotId snapshot) => EndOffset >= snapshot.EndOffset && EpochAt(snapshot.EndOffset - 1) == snapshot.Epoch;
+    public bool Holds(SnapshotId snapshot) => EndOffset >= snapshot.EndOffset && FindEpochAt(snapshot.EndOffset - 1) == snapshot.Epoch;
 
     /// <summary>The voter set in force at an offset; null if neither log nor snapshot declares one.</summary>
     public VoterSet? VotersAt(long offset) => _voterSets.FindLast(declared => declared.Offset <= offset).Voters;
@@ -197,9 +197,9 @@ public sealed class LogOutline
         }
     }
 
-    private int EpochAt(long offset) =>
+    private int FindEpochAt(long offset) =>
         _epochs.FindLastIndex(epoch => epoch.StartOffset <= offset) is >= 0 and var at ? _epochs[at].Epoch : StartEpoch;
 
     /// <summary>How many leading entries are superseded by a later entry at or below the log's start.</summary>
-    private int CountBefore(List<long> offsets) => Math.Max(0, offsets.FindLastIndex(offset => offset <= StartOffset));
+    private int CountSupersededEntries(List<long> offsets) => Math.Max(0, offsets.FindLastIndex(offset => offset <= StartOffset));
 }

@@ -51,7 +51,7 @@ public sealed class QuorumCheckpointFile(IDisk disk, string directory)
     internal QuorumCheckpoint? Read()
     {
         var bytes = Exists ? disk.ReadAll(Path) : [];
-        (long Sequence, QuorumCheckpoint? Checkpoint)[] slots = [Decode(bytes), Decode(bytes.AsSpan(Math.Min(bytes.Length, SlotBytes)))];
+        (long Sequence, QuorumCheckpoint? Checkpoint)[] slots = [DecodeSlot(bytes), DecodeSlot(bytes.AsSpan(Math.Min(bytes.Length, SlotBytes)))];
         var newest = slots.MaxBy(slot => slot.Sequence);
         _sequence = newest.Sequence;
         return newest.Checkpoint;
@@ -60,7 +60,7 @@ public sealed class QuorumCheckpointFile(IDisk disk, string directory)
     /// <summary>Writes a new file with both slots, which also repairs a damaged one. Durable on return.</summary>
     internal void Replace(QuorumCheckpoint checkpoint)
     {
-        var slot = Encode(checkpoint, ++_sequence);
+        var slot = EncodeSlot(checkpoint, ++_sequence);
         disk.Replace(Path, [.. slot, .. new byte[SlotBytes - slot.Length], .. slot], sync: true);
     }
 
@@ -76,12 +76,12 @@ public sealed class QuorumCheckpointFile(IDisk disk, string directory)
         // A failed write keeps the sequence, so that the next one spares the intact slot.
         var next = _sequence + 1;
         using var file = disk.Open(Path, FileOpenMode.Existing);
-        file.Write(next % 2 * SlotBytes, Encode(checkpoint, next));
+        file.Write(next % 2 * SlotBytes, EncodeSlot(checkpoint, next));
         file.Sync();
         _sequence = next;
     }
 
-    private static byte[] Encode(QuorumCheckpoint checkpoint, long sequence)
+    private static byte[] EncodeSlot(QuorumCheckpoint checkpoint, long sequence)
     {
         var (election, log) = checkpoint;
         using var stream = new MemoryStream();
@@ -108,7 +108,7 @@ public sealed class QuorumCheckpointFile(IDisk disk, string directory)
     }
 
     /// <returns>Sequence 0 and no checkpoint for a damaged slot.</returns>
-    private static (long Sequence, QuorumCheckpoint? Checkpoint) Decode(ReadOnlySpan<byte> slot)
+    private static (long Sequence, QuorumCheckpoint? Checkpoint) DecodeSlot(ReadOnlySpan<byte> slot)
     {
         var length = slot.Length < HeaderBytes ? 0 : BinaryPrimitives.ReadInt32LittleEndian(slot[sizeof(int)..]);
         if (length <= 0 || length > slot.Length - HeaderBytes

@@ -43,7 +43,7 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
 
     public Replica? Find(ReplicaKey key) => _replicas.GetValueOrDefault(key);
 
-    public Replica Of(ReplicaKey voter)
+    public Replica GetOrAddReplica(ReplicaKey voter)
     {
         if (!_replicas.TryGetValue(voter, out var replica))
         {
@@ -55,14 +55,14 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
     }
 
     /// <returns>False for a new observer beyond the limit, which is not tracked.</returns>
-    public bool Fetched(ReplicaKey key, bool isVoter, long? ackedOffset, long endOffset, long nowMs, int maxReplicas)
+    public bool TryRecordFetch(ReplicaKey key, bool isVoter, long? ackedOffset, long endOffset, long nowMs, int maxReplicas)
     {
         if (!isVoter && !_replicas.ContainsKey(key) && _replicas.Count >= maxReplicas)
         {
             return false;
         }
 
-        var replica = Of(key);
+        var replica = GetOrAddReplica(key);
         if (ackedOffset is { } offset)
         {
             if (offset >= endOffset)
@@ -84,14 +84,14 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
     }
 
     /// <summary>The offset up to which a majority of the voters has everything on its disk.</summary>
-    public long MajorityOffset(VoterSet voters, ReplicaKey self, long selfFlushed) => Majority(
+    public long MajorityOffset(VoterSet voters, ReplicaKey self, long selfFlushed) => FindValueReachedByMajority(
         voters, voter => voter == self ? selfFlushed : Find(voter)?.FetchOffset ?? 0);
 
     /// <summary>The latest time since which a majority of the voters has fetched. The leader itself counts as fetching now.</summary>
-    public long MajorityFetchMs(VoterSet voters, ReplicaKey self, long nowMs) => Majority(
+    public long MajorityFetchMs(VoterSet voters, ReplicaKey self, long nowMs) => FindValueReachedByMajority(
         voters, voter => voter == self ? nowMs : Find(voter)?.LastFetchMs ?? sinceMs);
 
-    public void ForgetSilent(VoterSet voters, long beforeMs)
+    public void RemoveSilentObservers(VoterSet voters, long beforeMs)
     {
         foreach (var key in _replicas.Where(replica => replica.Value.LastFetchMs < beforeMs && !voters.Contains(replica.Key))
             .Select(replica => replica.Key).ToList())
@@ -100,7 +100,7 @@ internal sealed class QuorumLeaderState(int epoch, long epochStart, long sinceMs
         }
     }
 
-    private static long Majority(VoterSet voters, Func<ReplicaKey, long> valueOf)
+    private static long FindValueReachedByMajority(VoterSet voters, Func<ReplicaKey, long> valueOf)
     {
         var values = voters.All.Select(voter => valueOf(voter.Key)).OrderDescending().ToList();
         return values[voters.Majority - 1];

@@ -146,12 +146,12 @@ public sealed class QuorumLog : IDisposable
     public void BeginCheckpoints(LogExtent extent)
     {
         var checkpoint = new QuorumCheckpoint(ReadElectionState(), extent);
-        Store(() => _checkpointFile.Replace(checkpoint));
+        WriteReportingDiskErrors(() => _checkpointFile.Replace(checkpoint));
         _checkpoint = checkpoint;
     }
 
     /// <summary>Durable on return. Not concurrently with <see cref="WriteExtent"/>.</summary>
-    public void WriteElectionState(ElectionState state) => Store(() =>
+    public void WriteElectionState(ElectionState state) => WriteReportingDiskErrors(() =>
     {
         // The checkpoint comes first, so that quorum-state is ahead of it only after a version without checkpoints has run.
         if (_checkpoint is { } checkpoint && (checkpoint.Election.Epoch != state.Epoch || checkpoint.Election.Voted != state.Voted))
@@ -163,7 +163,7 @@ public sealed class QuorumLog : IDisposable
     });
 
     /// <summary>Remembers what a <see cref="Flush"/> has made durable, before it is acknowledged. Durable on return.</summary>
-    public void WriteExtent(LogExtent extent) => Store(() =>
+    public void WriteExtent(LogExtent extent) => WriteReportingDiskErrors(() =>
     {
         if (_checkpoint is { } checkpoint && !ReferenceEquals(checkpoint.Log, extent))
         {
@@ -268,7 +268,7 @@ public sealed class QuorumLog : IDisposable
         }
 
         var bytes = slice?.ToArray() ?? [];
-        var intact = IntactBytesOf(bytes, from);
+        var intact = CountIntactBytes(bytes, from);
         if (intact == 0 && from < endOffset)
         {
             throw new MetadataDamagedException($"The metadata log in '{_log.Folder}' is damaged at offset {from}.");
@@ -294,7 +294,7 @@ public sealed class QuorumLog : IDisposable
     public void Dispose() => _log.Dispose();
 
     /// <summary>Counts the bytes of the leading batches that are whole and as they were written, also in the fields outside the CRC.</summary>
-    private int IntactBytesOf(ReadOnlySpan<byte> bytes, long from)
+    private int CountIntactBytes(ReadOnlySpan<byte> bytes, long from)
     {
         var intact = 0;
         var next = from;
@@ -338,7 +338,7 @@ public sealed class QuorumLog : IDisposable
         _checkpoint = checkpoint;
     }
 
-    private void Store(Action write)
+    private void WriteReportingDiskErrors(Action write)
     {
         try
         {

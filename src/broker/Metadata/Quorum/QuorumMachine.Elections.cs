@@ -22,8 +22,8 @@ public sealed partial class QuorumMachine
         var other = leader is { } named && named.Id != _self.Key.Id ? leader : null;
         if (epoch > Epoch)
         {
-            LeaveRole();
-            SetElection(new ElectionState(epoch, other?.Id, null));
+            EndLeadership();
+            SetElectionState(new ElectionState(epoch, other?.Id, null));
             if (other is { } first)
             {
                 EnterFollower(first);
@@ -35,13 +35,13 @@ public sealed partial class QuorumMachine
         }
         else if (other is { } found && Role is QuorumRole.Unattached or QuorumRole.Prospective or QuorumRole.Candidate)
         {
-            SetElection(_election with { LeaderId = found.Id });
+            SetElectionState(_election with { LeaderId = found.Id });
             EnterFollower(found);
         }
     }
 
     /// <summary>The leader's address: from the message, or else from the voter set in the log.</summary>
-    private QuorumPeer? PeerOf(int leaderId, QuorumPeer? reportedEndpoint) =>
+    private QuorumPeer? ResolveLeaderAddress(int leaderId, QuorumPeer? reportedEndpoint) =>
         leaderId < 0 ? null : reportedEndpoint ?? _log.Voters.Find(leaderId)?.Peer;
 
     private void EnterUnattached()
@@ -49,10 +49,10 @@ public sealed partial class QuorumMachine
         Role = QuorumRole.Unattached;
         _leader = null;
         _discovery = new RequestSlot();
-        _roleEndsMs = _now + RandomElectionTimeout();
+        _roleEndsMs = _now + NextElectionTimeoutMs();
     }
 
-    private long UnattachedDeadline()
+    private long GetUnattachedDeadline()
     {
         var deadline = long.MaxValue;
         if (MayBeCandidate)
@@ -77,9 +77,9 @@ public sealed partial class QuorumMachine
             return;
         }
 
-        if (DiscoveryPeers() is { Count: > 0 } peers)
+        if (ListDiscoveryPeers() is { Count: > 0 } peers)
         {
-            Send(_discovery, peers[_random.Next(peers.Count)],
+            SendRequest(_discovery, peers[_random.Next(peers.Count)],
                 QuorumMessages.Fetch(_self.ClusterId, _self.Key, Epoch, _log, HighWatermark, _settings));
         }
         else
@@ -88,7 +88,7 @@ public sealed partial class QuorumMachine
         }
     }
 
-    private List<QuorumPeer> DiscoveryPeers() =>
+    private List<QuorumPeer> ListDiscoveryPeers() =>
     [
         .. OtherVoters.Select(voter => voter.Peer),
         .. _bootstrap.Where(peer => !_self.Endpoints.Any(own => own.Host == peer.Host && own.Port == peer.Port)),
@@ -96,34 +96,34 @@ public sealed partial class QuorumMachine
 
     private void EnterProspective()
     {
-        SetElection(_election with { LeaderId = null });
+        SetElectionState(_election with { LeaderId = null });
         Role = QuorumRole.Prospective;
         _leader = null;
         _tally = new VoteTally();
         _tally.Record(_self.Key, granted: true);
-        _roleEndsMs = _now + RandomElectionTimeout();
+        _roleEndsMs = _now + NextElectionTimeoutMs();
     }
 
     private void EnterCandidate()
     {
-        SetElection(new ElectionState(Epoch + 1, null, _self.Key));
+        SetElectionState(new ElectionState(Epoch + 1, null, _self.Key));
         Role = QuorumRole.Candidate;
         _tally = new VoteTally();
         _tally.Record(_self.Key, granted: true);
-        _roleEndsMs = _now + RandomElectionTimeout();
+        _roleEndsMs = _now + NextElectionTimeoutMs();
     }
 
-    private long CampaignDeadline()
+    private long GetCampaignDeadline()
     {
         if (!IsElectionStateDurable)
         {
             return _roleEndsMs;
         }
 
-        return Unasked().Aggregate(_roleEndsMs, (deadline, voter) => Math.Min(deadline, _tally.SlotOf(voter.Key).DueMs ?? long.MaxValue));
+        return ListPendingVoters().Aggregate(_roleEndsMs, (deadline, voter) => Math.Min(deadline, _tally.GetOrAddSlot(voter.Key).DueMs ?? long.MaxValue));
     }
 
-    private IEnumerable<Voter> Unasked() => OtherVoters.Where(voter => !_tally.HasVoted(voter.Key));
+    private IEnumerable<Voter> ListPendingVoters() => OtherVoters.Where(voter => !_tally.HasVoted(voter.Key));
 
     private void ProceedCampaign()
     {
@@ -134,7 +134,7 @@ public sealed partial class QuorumMachine
         }
         else if (_tally.IsWon(_log.Voters) && (Role == QuorumRole.Prospective || IsElectionStateDurable))
         {
-            Win();
+            OnMajorityGranted();
         }
         else if (_now >= _roleEndsMs)
         {
@@ -154,7 +154,7 @@ public sealed partial class QuorumMachine
         }
     }
 
-    private void Win()
+    private void OnMajorityGranted()
     {
         if (Role == QuorumRole.Prospective)
         {
@@ -168,12 +168,12 @@ public sealed partial class QuorumMachine
 
     private void RequestVotes()
     {
-        foreach (var voter in Unasked())
+        foreach (var voter in ListPendingVoters())
         {
-            var slot = _tally.SlotOf(voter.Key);
+            var slot = _tally.GetOrAddSlot(voter.Key);
             if (slot.IsDue(_now))
             {
-                Send(slot, voter.Peer, QuorumMessages.Vote(_self.ClusterId, _self.Key, voter.Key, Epoch, Role == QuorumRole.Prospective, _log));
+                SendRequest(slot, voter.Peer, QuorumMessages.Vote(_self.ClusterId, _self.Key, voter.Key, Epoch, Role == QuorumRole.Prospective, _log));
             }
         }
     }
@@ -192,10 +192,10 @@ public sealed partial class QuorumMachine
         {
             AdoptEpochAndLeader(partitionRequest.ReplicaEpoch, null);
             error = partitionRequest.ReplicaEpoch < Epoch ? ErrorCode.FencedLeaderEpoch : ErrorCode.None;
-            granted = error == ErrorCode.None && TryGrant(partitionRequest);
+            granted = error == ErrorCode.None && TryGrantVote(partitionRequest);
         }
 
-        Respond(requestId, VoteResponseOf(error, granted));
+        RespondWhenDurable(requestId, CreateVoteResponse(error, granted));
     }
 
     /// <summary>Refuses a request meant for another cluster, or for the replica that this node had before its disk was emptied.</summary>
@@ -214,7 +214,7 @@ public sealed partial class QuorumMachine
     private static ErrorCode ToTopLevelError(ErrorCode error) =>
         error == ErrorCode.InconsistentClusterId ? error : ErrorCode.None;
 
-    private bool TryGrant(VoteRequest.PartitionData partitionRequest)
+    private bool TryGrantVote(VoteRequest.PartitionData partitionRequest)
     {
         var candidate = new ReplicaKey(partitionRequest.ReplicaId, partitionRequest.ReplicaDirectoryId);
         if (!_log.IsCoveredBy(partitionRequest.LastOffsetEpoch, partitionRequest.LastOffset))
@@ -233,12 +233,12 @@ public sealed partial class QuorumMachine
             return false;
         }
 
-        SetElection(_election with { Voted = candidate });
+        SetElectionState(_election with { Voted = candidate });
         EnterUnattached();
         return true;
     }
 
-    private VoteResponse VoteResponseOf(ErrorCode error, bool granted) => new()
+    private VoteResponse CreateVoteResponse(ErrorCode error, bool granted) => new()
     {
         ErrorCode = ToTopLevelError(error),
         Topics = [new()
@@ -246,20 +246,20 @@ public sealed partial class QuorumMachine
             TopicName = QuorumMessages.Topic,
             Partitions = [new() { ErrorCode = error, LeaderId = LeaderId ?? -1, LeaderEpoch = Epoch, VoteGranted = granted }],
         }],
-        NodeEndpoints = LeaderAddress() is { } at ? [new() { NodeId = at.Id, Host = at.Host, Port = at.Port }] : [],
+        NodeEndpoints = GetLeaderAddress() is { } at ? [new() { NodeId = at.Id, Host = at.Host, Port = at.Port }] : [],
     };
 
     private void OnVoteResponse(QuorumOutput.Send sent, VoteRequest request, VoteResponse? response)
     {
         var partitionRequest = QuorumMessages.Partition(request)!;
         var voter = new ReplicaKey(request.VoterId, partitionRequest.VoterDirectoryId);
-        var isCurrent = _tally.SlotOf(voter).TryEnd(sent.Token, _now + _settings.RetryBackoffMs);
+        var isCurrent = _tally.GetOrAddSlot(voter).TryEnd(sent.Token, _now + _settings.RetryBackoffMs);
         if (response is not { ErrorCode: ErrorCode.None } || QuorumMessages.Partition(response) is not { } result)
         {
             if (isCurrent)
             {
                 _tally.RecordUnreachable(voter);
-                ShortenIfHopeless();
+                BackOffIfElectionIsLost();
             }
 
             return;
@@ -268,7 +268,7 @@ public sealed partial class QuorumMachine
         // Ignore the leader named by a granting voter, which has lost contact with it. Following that leader again would abort every election.
         var reportedEndpoint = response.NodeEndpoints.Find(endpoint => endpoint.NodeId == result.LeaderId);
         QuorumPeer? reportedLeader = reportedEndpoint is null ? null : new QuorumPeer(reportedEndpoint.NodeId, reportedEndpoint.Host, reportedEndpoint.Port);
-        var leader = result.VoteGranted ? null : PeerOf(result.LeaderId, reportedLeader);
+        var leader = result.VoteGranted ? null : ResolveLeaderAddress(result.LeaderId, reportedLeader);
         AdoptEpochAndLeader(result.LeaderEpoch, leader);
         var isCampaign = Role == (partitionRequest.PreVote ? QuorumRole.Prospective : QuorumRole.Candidate) && partitionRequest.ReplicaEpoch == Epoch;
         if (!isCurrent || !isCampaign || result.ErrorCode != ErrorCode.None)
@@ -277,11 +277,11 @@ public sealed partial class QuorumMachine
         }
 
         _tally.Record(voter, result.VoteGranted);
-        ShortenIfHopeless();
+        BackOffIfElectionIsLost();
     }
 
     /// <summary>Ends a hopeless election early. A random backoff decides which of two competing candidates tries again first.</summary>
-    private void ShortenIfHopeless()
+    private void BackOffIfElectionIsLost()
     {
         if (_tally.IsLost(_log.Voters) || (Role == QuorumRole.Candidate && _tally.IsStuck(_log.Voters)))
         {

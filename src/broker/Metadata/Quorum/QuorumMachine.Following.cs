@@ -8,8 +8,8 @@ namespace Milena.Metadata.Quorum;
 public sealed partial class QuorumMachine
 {
     private QuorumPeer? _leader;
-    private RequestSlot _fetch = new();
-    private RequestSlot _update = new();
+    private RequestSlot _fetchSlot = new();
+    private RequestSlot _updateVoterSlot = new();
     private bool _hasFetchedFromLeader;
     private long _lastContactMs;
     private long _fetchSentMs;
@@ -26,24 +26,24 @@ public sealed partial class QuorumMachine
     {
         Role = QuorumRole.Follower;
         _leader = leader;
-        _fetch = new RequestSlot();
-        _update = new RequestSlot();
-        _pieces = new RequestSlot();
+        _fetchSlot = new RequestSlot();
+        _updateVoterSlot = new RequestSlot();
+        _fetchSnapshotSlot = new RequestSlot();
         _isOffered = false;
         _hasFetchedFromLeader = false;
         _lastContactMs = _now;
-        _roleEndsMs = _now + RandomFetchTimeout();
+        _roleEndsMs = _now + NextFetchTimeoutMs();
     }
 
     private void OnLeaderContact()
     {
         _hasFetchedFromLeader = true;
         _lastContactMs = _now;
-        _roleEndsMs = _now + RandomFetchTimeout();
+        _roleEndsMs = _now + NextFetchTimeoutMs();
     }
 
     /// <summary>Adds jitter: all followers got the leader's last response at the same time, and two simultaneous candidates may both lose.</summary>
-    private long RandomFetchTimeout() => _settings.FetchTimeoutMs + _random.Next(_settings.FetchTimeoutMs / 4);
+    private long NextFetchTimeoutMs() => _settings.FetchTimeoutMs + _random.Next(_settings.FetchTimeoutMs / 4);
 
     private bool LogIsFlushed => _log.FlushedOffset == _log.EndOffset;
 
@@ -56,7 +56,7 @@ public sealed partial class QuorumMachine
     {
         get
         {
-            if (_fetch.DueMs is not { } dueMs)
+            if (_fetchSlot.DueMs is not { } dueMs)
             {
                 return null;
             }
@@ -65,15 +65,15 @@ public sealed partial class QuorumMachine
         }
     }
 
-    private long FollowerDeadline()
+    private long GetFollowerDeadline()
     {
         var deadline = _roleEndsMs;
-        if (IsElectionStateDurable && (WantsPieces ? _pieces.DueMs : FetchDueMs) is { } fetch)
+        if (IsElectionStateDurable && (IsFetchingSnapshot ? _fetchSnapshotSlot.DueMs : FetchDueMs) is { } fetch)
         {
             deadline = Math.Min(deadline, fetch);
         }
 
-        return IsElectionStateDurable && AddressIsOutdated && _update.DueMs is { } update ? Math.Min(deadline, update) : deadline;
+        return IsElectionStateDurable && AddressIsOutdated && _updateVoterSlot.DueMs is { } update ? Math.Min(deadline, update) : deadline;
     }
 
     /// <summary>
@@ -94,7 +94,7 @@ public sealed partial class QuorumMachine
             _roleEndsMs = Math.Min(_roleEndsMs, _now + waitMs);
         }
 
-        Proceed();
+        RunDueSteps();
     }
 
     private void ProceedFollower()
@@ -107,26 +107,26 @@ public sealed partial class QuorumMachine
             }
             else
             {
-                SetElection(_election with { LeaderId = null });
+                SetElectionState(_election with { LeaderId = null });
                 EnterUnattached();
             }
 
             return;
         }
 
-        if (WantsPieces)
+        if (IsFetchingSnapshot)
         {
             FetchSnapshotChunk();
         }
         else if (IsElectionStateDurable && FetchDueMs <= _now)
         {
             _fetchSentMs = _now;
-            Send(_fetch, _leader!.Value, QuorumMessages.Fetch(_self.ClusterId, _self.Key, Epoch, _log, HighWatermark, _settings));
+            SendRequest(_fetchSlot, _leader!.Value, QuorumMessages.Fetch(_self.ClusterId, _self.Key, Epoch, _log, HighWatermark, _settings));
         }
 
-        if (IsElectionStateDurable && AddressIsOutdated && _update.IsDue(_now))
+        if (IsElectionStateDurable && AddressIsOutdated && _updateVoterSlot.IsDue(_now))
         {
-            Send(_update, _leader!.Value, OwnVoterUpdate());
+            SendRequest(_updateVoterSlot, _leader!.Value, CreateUpdateVoterRequest());
         }
     }
 
@@ -134,7 +134,7 @@ public sealed partial class QuorumMachine
     {
         // A discovery fetch only finds the leader. Its records are ignored; the next fetch returns them again.
         var isDiscovery = _discovery.TryEnd(sent.Token, _now + _settings.RetryBackoffMs);
-        var isCurrent = !isDiscovery && _fetch.TryEnd(sent.Token, _now + _settings.RetryBackoffMs);
+        var isCurrent = !isDiscovery && _fetchSlot.TryEnd(sent.Token, _now + _settings.RetryBackoffMs);
         if (response is null || response.ErrorCode != ErrorCode.None || QuorumMessages.Partition(response) is not { } result)
         {
             return;
@@ -143,7 +143,7 @@ public sealed partial class QuorumMachine
         var leaderId = result.CurrentLeader.LeaderId;
         var reportedEndpoint = response.NodeEndpoints.Find(endpoint => endpoint.NodeId == leaderId);
         QuorumPeer? reportedLeader = reportedEndpoint is null ? null : new QuorumPeer(reportedEndpoint.NodeId, reportedEndpoint.Host, (ushort)reportedEndpoint.Port);
-        AdoptEpochAndLeader(result.CurrentLeader.LeaderEpoch, PeerOf(leaderId, reportedLeader));
+        AdoptEpochAndLeader(result.CurrentLeader.LeaderEpoch, ResolveLeaderAddress(leaderId, reportedLeader));
         if (!isCurrent || result.ErrorCode != ErrorCode.None || !IsFollowing(leaderId, result.CurrentLeader.LeaderEpoch))
         {
             return;
@@ -154,23 +154,23 @@ public sealed partial class QuorumMachine
         {
             // This fetch was sent during a flush, and returns records that the log already has.
             OnLeaderContact();
-            _fetch.NotBefore(_now);
+            _fetchSlot.NotBefore(_now);
             return;
         }
 
-        Take(result);
+        ApplyFetchResponse(result);
     }
 
     private bool IsFollowing(int leaderId, int epoch) => Role == QuorumRole.Follower && epoch == Epoch && leaderId == LeaderId;
 
-    private void Take(FetchResponse.PartitionData response)
+    private void ApplyFetchResponse(FetchResponse.PartitionData response)
     {
         if (response.SnapshotId.EndOffset >= 0)
         {
-            TakeOffer(new SnapshotId(response.SnapshotId.EndOffset, response.SnapshotId.Epoch));
+            AcceptSnapshotOffer(new SnapshotId(response.SnapshotId.EndOffset, response.SnapshotId.Epoch));
             OnLeaderContact();
             // Pause: while the fetched snapshot is being stored, a repeated offer only shows that the leader is alive.
-            _fetch.NotBefore(_now + _settings.FetchMaxWaitMs);
+            _fetchSlot.NotBefore(_now + _settings.FetchMaxWaitMs);
             return;
         }
 
@@ -185,8 +185,8 @@ public sealed partial class QuorumMachine
         }
 
         OnLeaderContact();
-        _fetch.NotBefore(_now);
-        DropIncoming();
+        _fetchSlot.NotBefore(_now);
+        DropIncompleteSnapshot();
         if (diverges)
         {
             // The rest of the log may diverge too, so the leader's high watermark does not apply to it yet.
@@ -242,7 +242,7 @@ public sealed partial class QuorumMachine
         }
     }
 
-    private void OnBegin(long requestId, BeginQuorumEpochRequest request)
+    private void OnBeginQuorumEpoch(long requestId, BeginQuorumEpochRequest request)
     {
         if (QuorumMessages.Partition(request) is not { } partitionRequest)
         {
@@ -254,11 +254,11 @@ public sealed partial class QuorumMachine
         if (error == ErrorCode.None)
         {
             var reportedEndpoint = request.LeaderEndpoints is [var first, ..] ? new QuorumPeer(partitionRequest.LeaderId, first.Host, first.Port) : (QuorumPeer?)null;
-            AdoptEpochAndLeader(partitionRequest.LeaderEpoch, PeerOf(partitionRequest.LeaderId, reportedEndpoint));
+            AdoptEpochAndLeader(partitionRequest.LeaderEpoch, ResolveLeaderAddress(partitionRequest.LeaderId, reportedEndpoint));
             error = partitionRequest.LeaderEpoch < Epoch ? ErrorCode.FencedLeaderEpoch : ErrorCode.None;
         }
 
-        Respond(requestId, new BeginQuorumEpochResponse
+        RespondWhenDurable(requestId, new BeginQuorumEpochResponse
         {
             ErrorCode = ToTopLevelError(error),
             Topics = [new()
@@ -266,12 +266,12 @@ public sealed partial class QuorumMachine
                 TopicName = QuorumMessages.Topic,
                 Partitions = [new() { ErrorCode = error, LeaderId = LeaderId ?? -1, LeaderEpoch = Epoch }],
             }],
-            NodeEndpoints = LeaderAddress() is { } at ? [new() { NodeId = at.Id, Host = at.Host, Port = at.Port }] : [],
+            NodeEndpoints = GetLeaderAddress() is { } at ? [new() { NodeId = at.Id, Host = at.Host, Port = at.Port }] : [],
         });
     }
 
     /// <summary>The leader resigned. Its first preferred successor starts an election soon; each later one waits longer.</summary>
-    private void OnEnd(long requestId, EndQuorumEpochRequest request)
+    private void OnEndQuorumEpoch(long requestId, EndQuorumEpochRequest request)
     {
         if (QuorumMessages.Partition(request) is not { } partitionRequest)
         {
@@ -296,7 +296,7 @@ public sealed partial class QuorumMachine
             _roleEndsMs = Math.Min(_roleEndsMs, _now + _settings.RetryBackoffMs + (place * (long)_settings.ElectionBackoffMaxMs));
         }
 
-        Respond(requestId, new EndQuorumEpochResponse
+        RespondWhenDurable(requestId, new EndQuorumEpochResponse
         {
             ErrorCode = ToTopLevelError(error),
             Topics = [new()
@@ -308,7 +308,7 @@ public sealed partial class QuorumMachine
     }
 
     /// <summary>The leader's address to report to other replicas; this replica's own if it leads.</summary>
-    private QuorumPeer? LeaderAddress()
+    private QuorumPeer? GetLeaderAddress()
     {
         if (Role == QuorumRole.Leader)
         {

@@ -11,7 +11,7 @@ public sealed partial class QuorumMachine
     private sealed record ParkedFetch(long RequestId, ReplicaKey Replica, FetchRequest.FetchPartition Asked, int MaxBytes, long DeadlineMs);
 
     private readonly List<ParkedFetch> _parkedFetches = [];
-    private readonly Dictionary<ReplicaKey, RequestSlot> _endings = [];
+    private readonly Dictionary<ReplicaKey, RequestSlot> _endEpochSlots = [];
 
     /// <summary>Null unless this replica leads.</summary>
     private QuorumLeaderState? _leadership;
@@ -26,10 +26,10 @@ public sealed partial class QuorumMachine
 
         var observers = _leadership!.Replicas.Where(replica => replica.Value.HasFetched && !_log.Voters.Contains(replica.Key))
             .Select(replica => replica.Key).OrderBy(key => key.Id).ThenBy(key => key.DirectoryId);
-        return [.. _log.Voters.All.Select(voter => voter.Key).Concat(observers).Select(key => StatusOf(key, nowMs))];
+        return [.. _log.Voters.All.Select(voter => voter.Key).Concat(observers).Select(key => GetReplicaStatus(key, nowMs))];
     }
 
-    private ReplicaStatus StatusOf(ReplicaKey key, long nowMs)
+    private ReplicaStatus GetReplicaStatus(ReplicaKey key, long nowMs)
     {
         if (key == _self.Key)
         {
@@ -50,11 +50,11 @@ public sealed partial class QuorumMachine
     private void EnterLeader()
     {
         var granting = _tally.Granting.ToList();
-        SetElection(_election with { LeaderId = _self.Key.Id });
+        SetElectionState(_election with { LeaderId = _self.Key.Id });
         Role = QuorumRole.Leader;
         _leader = null;
         _leadership = new QuorumLeaderState(Epoch, _log.EndOffset, _now);
-        AppendOwn(FirstBatchOfEpoch(granting));
+        AppendAsLeader(CreateFirstBatchOfEpoch(granting));
         AdvanceHighWatermark();
     }
 
@@ -62,7 +62,7 @@ public sealed partial class QuorumMachine
     /// The leader change record, and the voter set if the log does not declare one yet. That set carries this replica's current
     /// address, which may have changed.
     /// </summary>
-    private byte[] FirstBatchOfEpoch(List<ReplicaKey> granting)
+    private byte[] CreateFirstBatchOfEpoch(List<ReplicaKey> granting)
     {
         var change = new LeaderChangeMessage
         {
@@ -78,9 +78,9 @@ public sealed partial class QuorumMachine
         return ControlRecords.ToBatch(_now, [change, .. voters]);
     }
 
-    private long LeaderDeadline()
+    private long GetLeaderDeadline()
     {
-        var deadline = CheckQuorumDeadline();
+        var deadline = GetCheckQuorumDeadline();
         foreach (var fetch in _parkedFetches)
         {
             deadline = Math.Min(deadline, fetch.DeadlineMs);
@@ -88,24 +88,24 @@ public sealed partial class QuorumMachine
 
         foreach (var voter in OtherVoters)
         {
-            deadline = Math.Min(deadline, BeginDueMs(_leadership!.Of(voter.Key)));
+            deadline = Math.Min(deadline, GetBeginEpochDueMs(_leadership!.GetOrAddReplica(voter.Key)));
         }
 
         return Math.Min(deadline, _voterChange?.DeadlineMs ?? long.MaxValue);
     }
 
     /// <summary>When to send BeginQuorumEpoch. It is repeated while a voter does not fetch, because that voter may not know the leader.</summary>
-    private long BeginDueMs(QuorumLeaderState.Replica replica)
+    private long GetBeginEpochDueMs(QuorumLeaderState.Replica replica)
     {
         var quietUntil = replica.HasFetched ? replica.LastFetchMs + (_settings.FetchTimeoutMs / 2) : 0;
         return replica.Begin.DueMs is { } due ? Math.Max(due, quietUntil) : long.MaxValue;
     }
 
-    private long CheckQuorumDeadline() => _leadership!.MajorityFetchMs(_log.Voters, _self.Key, _now) + _settings.CheckQuorumTimeoutMs;
+    private long GetCheckQuorumDeadline() => _leadership!.MajorityFetchMs(_log.Voters, _self.Key, _now) + _settings.CheckQuorumTimeoutMs;
 
     private void ProceedLeader()
     {
-        if (CheckQuorumDeadline() <= _now)
+        if (GetCheckQuorumDeadline() <= _now)
         {
             // A majority may follow another leader by now, so this leader could never commit another record.
             Resign();
@@ -114,14 +114,14 @@ public sealed partial class QuorumMachine
 
         foreach (var voter in OtherVoters)
         {
-            var replica = _leadership!.Of(voter.Key);
-            if (BeginDueMs(replica) <= _now)
+            var replica = _leadership!.GetOrAddReplica(voter.Key);
+            if (GetBeginEpochDueMs(replica) <= _now)
             {
-                Send(replica.Begin, voter.Peer, QuorumMessages.Begin(_self.ClusterId, _self.Key.Id, voter.Key, Epoch, _self.Endpoints));
+                SendRequest(replica.Begin, voter.Peer, QuorumMessages.Begin(_self.ClusterId, _self.Key.Id, voter.Key, Epoch, _self.Endpoints));
             }
         }
 
-        _leadership!.ForgetSilent(_log.Voters, _now - _settings.ObserverTimeoutMs);
+        _leadership!.RemoveSilentObservers(_log.Voters, _now - _settings.ObserverTimeoutMs);
         CompleteParkedFetches();
         ProceedVoterChange();
     }
@@ -132,7 +132,7 @@ public sealed partial class QuorumMachine
         var isReached = response is not null;
         if (Role == QuorumRole.Leader && partitionRequest.LeaderEpoch == Epoch)
         {
-            _leadership!.Of(new ReplicaKey(request.VoterId, partitionRequest.VoterDirectoryId)).Begin
+            _leadership!.GetOrAddReplica(new ReplicaKey(request.VoterId, partitionRequest.VoterDirectoryId)).Begin
                 .TryEnd(sent.Token, _now + (isReached ? _settings.FetchTimeoutMs / 2 : _settings.RetryBackoffMs));
         }
 
@@ -140,7 +140,7 @@ public sealed partial class QuorumMachine
         {
             var reportedEndpoint = response.NodeEndpoints.Find(endpoint => endpoint.NodeId == result.LeaderId);
             QuorumPeer? reportedLeader = reportedEndpoint is null ? null : new QuorumPeer(reportedEndpoint.NodeId, reportedEndpoint.Host, reportedEndpoint.Port);
-            AdoptEpochAndLeader(result.LeaderEpoch, PeerOf(result.LeaderId, reportedLeader));
+            AdoptEpochAndLeader(result.LeaderEpoch, ResolveLeaderAddress(result.LeaderId, reportedLeader));
         }
     }
 
@@ -152,7 +152,7 @@ public sealed partial class QuorumMachine
             return;
         }
 
-        var rejected = FetchError(request.ClusterId, request.ReplicaState.ReplicaId, partitionRequest.CurrentLeaderEpoch);
+        var rejected = ValidateFetch(request.ClusterId, request.ReplicaState.ReplicaId, partitionRequest.CurrentLeaderEpoch);
         if (rejected is null && partitionRequest.FetchOffset < 0)
         {
             rejected = ErrorCode.InvalidRequest;
@@ -160,9 +160,9 @@ public sealed partial class QuorumMachine
 
         if (rejected is { } error)
         {
-            var rejection = FetchResponseOf(error);
+            var rejection = CreateFetchResponse(error);
             rejection.ErrorCode = ToTopLevelError(error);
-            Respond(requestId, rejection);
+            RespondWhenDurable(requestId, rejection);
             return;
         }
 
@@ -174,36 +174,36 @@ public sealed partial class QuorumMachine
         if (replica.Id >= 0)
         {
             long? ackedOffset = diverges ? null : partitionRequest.FetchOffset;
-            isKnown = _leadership!.Fetched(
+            isKnown = _leadership!.TryRecordFetch(
                 replica, _log.Voters.Contains(replica), ackedOffset, _log.EndOffset, _now, _settings.MaxReplicas);
         }
 
         if (diverges)
         {
-            Respond(requestId, isOutOfReach ? Offer(_log.Snapshot!.Value) : Diverging(end));
+            RespondWhenDurable(requestId, isOutOfReach ? CreateSnapshotOffer(_log.Snapshot!.Value) : CreateDivergingResponse(end));
             return;
         }
 
         AdvanceHighWatermark();
         var maxWaitMs = isKnown ? Math.Min(request.MaxWaitMs, _settings.FetchTimeoutMs) : 0;
-        ServeOrPark(new ParkedFetch(requestId, replica, partitionRequest, Math.Min(request.MaxBytes, _settings.FetchMaxBytes), _now + maxWaitMs));
+        ServeOrParkFetch(new ParkedFetch(requestId, replica, partitionRequest, Math.Min(request.MaxBytes, _settings.FetchMaxBytes), _now + maxWaitMs));
     }
 
-    private FetchResponse Diverging(EpochEnd end)
+    private FetchResponse CreateDivergingResponse(EpochEnd end)
     {
-        var response = FetchResponseOf(ErrorCode.None);
+        var response = CreateFetchResponse(ErrorCode.None);
         response.Responses[0].Partitions[0].DivergingEpoch = new() { Epoch = end.Epoch, EndOffset = end.EndOffset };
         return response;
     }
 
-    private FetchResponse Offer(SnapshotId snapshot)
+    private FetchResponse CreateSnapshotOffer(SnapshotId snapshot)
     {
-        var response = FetchResponseOf(ErrorCode.None);
+        var response = CreateFetchResponse(ErrorCode.None);
         response.Responses[0].Partitions[0].SnapshotId = new() { EndOffset = snapshot.EndOffset, Epoch = snapshot.Epoch };
         return response;
     }
 
-    private ErrorCode? FetchError(string? clusterId, int replicaId, int leaderEpoch)
+    private ErrorCode? ValidateFetch(string? clusterId, int replicaId, int leaderEpoch)
     {
         if (clusterId is not null && clusterId != _self.ClusterId)
         {
@@ -224,18 +224,18 @@ public sealed partial class QuorumMachine
         return leaderEpoch >= 0 && leaderEpoch < Epoch ? ErrorCode.FencedLeaderEpoch : null;
     }
 
-    private void ServeOrPark(ParkedFetch fetch)
+    private void ServeOrParkFetch(ParkedFetch fetch)
     {
         // A new fetch means that the replica has abandoned its earlier one. Complete that one, so that fetches do not pile up.
         if (_parkedFetches.Find(parkedFetch => parkedFetch.Replica == fetch.Replica) is { } earlier)
         {
             _parkedFetches.Remove(earlier);
-            Serve(earlier);
+            ServeFetch(earlier);
         }
 
-        if (Role != QuorumRole.Leader || IsReady(fetch))
+        if (Role != QuorumRole.Leader || CanCompleteFetch(fetch))
         {
-            Serve(fetch);
+            ServeFetch(fetch);
         }
         else
         {
@@ -243,35 +243,35 @@ public sealed partial class QuorumMachine
         }
     }
 
-    private bool IsReady(ParkedFetch fetch) =>
+    private bool CanCompleteFetch(ParkedFetch fetch) =>
         fetch.DeadlineMs <= _now || fetch.Asked.FetchOffset < _log.EndOffset || HighWatermark > fetch.Asked.HighWatermark;
 
     private void CompleteParkedFetches()
     {
-        if (_parkedFetches.Exists(IsReady))
+        if (_parkedFetches.Exists(CanCompleteFetch))
         {
-            var ready = _parkedFetches.FindAll(IsReady);
+            var ready = _parkedFetches.FindAll(CanCompleteFetch);
             _parkedFetches.RemoveAll(ready.Contains);
-            ready.ForEach(Serve);
+            ready.ForEach(ServeFetch);
         }
     }
 
-    private void Serve(ParkedFetch fetch)
+    private void ServeFetch(ParkedFetch fetch)
     {
         if (Role != QuorumRole.Leader)
         {
-            Respond(fetch.RequestId, FetchResponseOf(ErrorCode.NotLeaderOrFollower));
+            RespondWhenDurable(fetch.RequestId, CreateFetchResponse(ErrorCode.NotLeaderOrFollower));
             return;
         }
 
         // A leader's responses need not wait for the election state: its vote was on disk before it became leader.
-        var response = FetchResponseOf(ErrorCode.None);
+        var response = CreateFetchResponse(ErrorCode.None);
         _outputs.Add(fetch.Asked.FetchOffset < _log.EndOffset
             ? new QuorumOutput.RespondWithRecords(fetch.RequestId, response, fetch.Asked.FetchOffset, fetch.MaxBytes)
             : new QuorumOutput.Respond(fetch.RequestId, response));
     }
 
-    private FetchResponse FetchResponseOf(ErrorCode error)
+    private FetchResponse CreateFetchResponse(ErrorCode error)
     {
         var partition = new FetchResponse.PartitionData
         {
@@ -284,7 +284,7 @@ public sealed partial class QuorumMachine
         return new FetchResponse
         {
             Responses = [new() { Topic = QuorumMessages.Topic, TopicId = QuorumMessages.TopicId, Partitions = [partition] }],
-            NodeEndpoints = LeaderAddress() is { } at ? [new() { NodeId = at.Id, Host = at.Host, Port = at.Port }] : [],
+            NodeEndpoints = GetLeaderAddress() is { } at ? [new() { NodeId = at.Id, Host = at.Host, Port = at.Port }] : [],
         };
     }
 
@@ -317,7 +317,7 @@ public sealed partial class QuorumMachine
     }
 
     /// <summary>Ends leadership: fails the parked fetches and the pending voter change.</summary>
-    private void LeaveRole()
+    private void EndLeadership()
     {
         if (Role != QuorumRole.Leader)
         {
@@ -333,7 +333,7 @@ public sealed partial class QuorumMachine
             _outputs.Add(new QuorumOutput.LostLeadership(epoch));
         }
 
-        _parkedFetches.ForEach(Serve);
+        _parkedFetches.ForEach(ServeFetch);
         _parkedFetches.Clear();
         FailVoterChange(ErrorCode.NotLeaderOrFollower, null);
     }
@@ -343,19 +343,19 @@ public sealed partial class QuorumMachine
         var successors = OtherVoters.Select(voter => voter.Key)
             .OrderByDescending(key => _leadership!.Find(key)?.FetchOffset ?? 0).ThenBy(key => key.Id).ToList();
         var voters = OtherVoters.ToList();
-        LeaveRole();
-        SetElection(_election with { LeaderId = null });
-        _roleEndsMs = _now + RandomElectionTimeout();
-        _endings.Clear();
+        EndLeadership();
+        SetElectionState(_election with { LeaderId = null });
+        _roleEndsMs = _now + NextElectionTimeoutMs();
+        _endEpochSlots.Clear();
         foreach (var voter in voters)
         {
             var slot = new RequestSlot();
-            _endings[voter.Key] = slot;
-            Send(slot, voter.Peer, QuorumMessages.End(_self.ClusterId, _self.Key.Id, Epoch, successors, _self.Endpoints));
+            _endEpochSlots[voter.Key] = slot;
+            SendRequest(slot, voter.Peer, QuorumMessages.End(_self.ClusterId, _self.Key.Id, Epoch, successors, _self.Endpoints));
         }
     }
 
-    private long ResignedDeadline() => _roleEndsMs;
+    private long GetResignedDeadline() => _roleEndsMs;
 
     private void ProceedResigned()
     {
@@ -368,14 +368,14 @@ public sealed partial class QuorumMachine
     private void OnEndResponse(QuorumOutput.Send sent, EndQuorumEpochResponse? response)
     {
         // EndQuorumEpoch is not retried: a voter that missed it notices by its fetch timeout.
-        foreach (var slot in _endings.Values)
+        foreach (var slot in _endEpochSlots.Values)
         {
             slot.TryEnd(sent.Token, _now);
         }
 
         if (response is { ErrorCode: ErrorCode.None } && QuorumMessages.Partition(response) is { } result)
         {
-            AdoptEpochAndLeader(result.LeaderEpoch, PeerOf(result.LeaderId, null));
+            AdoptEpochAndLeader(result.LeaderEpoch, ResolveLeaderAddress(result.LeaderId, null));
         }
     }
 }

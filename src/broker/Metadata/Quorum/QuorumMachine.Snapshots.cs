@@ -39,7 +39,7 @@ public sealed partial class QuorumMachine
     }
 
     private IncomingSnapshot? _incoming;
-    private RequestSlot _pieces = new();
+    private RequestSlot _fetchSnapshotSlot = new();
 
     /// <summary>
     /// Whether the current leader offered the incoming snapshot. Another leader may have other snapshots, or a log that reaches back far enough.
@@ -47,7 +47,7 @@ public sealed partial class QuorumMachine
     private bool _isOffered;
 
     /// <summary>Also false while a complete snapshot is being frozen; the follower sends ordinary fetches meanwhile.</summary>
-    private bool WantsPieces => _isOffered && _incoming is { IsComplete: false };
+    private bool IsFetchingSnapshot => _isOffered && _incoming is { IsComplete: false };
 
     /// <summary>This replica has written a snapshot of committed records to its disk.</summary>
     public void SnapshotWritten(SnapshotId snapshot) => _log.SnapshotWritten(snapshot);
@@ -68,12 +68,12 @@ public sealed partial class QuorumMachine
         }
         else
         {
-            BeginAgainFrom(snapshot, voters);
+            ReplaceLogWithSnapshot(snapshot, voters);
         }
 
         MoveHighWatermark(snapshot.EndOffset);
-        _fetch.NotBefore(_now);
-        Proceed();
+        _fetchSlot.NotBefore(_now);
+        RunDueSteps();
     }
 
     /// <summary>The fetched snapshot was invalid and has been deleted.</summary>
@@ -82,11 +82,11 @@ public sealed partial class QuorumMachine
         _now = Math.Max(_now, nowMs);
         _incoming = null;
         _isOffered = false;
-        _fetch.NotBefore(_now + _settings.FetchTimeoutMs / 2);
-        Proceed();
+        _fetchSlot.NotBefore(_now + _settings.FetchTimeoutMs / 2);
+        RunDueSteps();
     }
 
-    private void BeginAgainFrom(SnapshotId snapshot, VoterSet? voters)
+    private void ReplaceLogWithSnapshot(SnapshotId snapshot, VoterSet? voters)
     {
         if (Role == QuorumRole.Leader)
         {
@@ -96,10 +96,10 @@ public sealed partial class QuorumMachine
         _log.StartAt(snapshot, voters);
         _outputs.Add(new QuorumOutput.ReplaceLog(snapshot));
         // Discard a fetch in flight: it describes the old log, and its response would be applied to the new one.
-        _fetch = new RequestSlot();
+        _fetchSlot = new RequestSlot();
     }
 
-    private void TakeOffer(SnapshotId offered)
+    private void AcceptSnapshotOffer(SnapshotId offered)
     {
         if (offered.EndOffset <= HighWatermark)
         {
@@ -110,7 +110,7 @@ public sealed partial class QuorumMachine
 
         if (_incoming is not { IsComplete: true } && _incoming?.Id != offered)
         {
-            DropIncoming();
+            DropIncompleteSnapshot();
             _incoming = new IncomingSnapshot(offered);
             _outputs.Add(new QuorumOutput.BeginSnapshot(offered));
         }
@@ -121,7 +121,7 @@ public sealed partial class QuorumMachine
     /// <summary>
     /// Drops an incomplete snapshot. A snapshot that is being frozen is kept; <see cref="SnapshotFrozen"/> later compares it with the log.
     /// </summary>
-    private void DropIncoming()
+    private void DropIncompleteSnapshot()
     {
         if (_incoming is { IsComplete: false } incoming)
         {
@@ -133,16 +133,16 @@ public sealed partial class QuorumMachine
 
     private void FetchSnapshotChunk()
     {
-        if (IsElectionStateDurable && _pieces.IsDue(_now))
+        if (IsElectionStateDurable && _fetchSnapshotSlot.IsDue(_now))
         {
-            Send(_pieces, _leader!.Value,
+            SendRequest(_fetchSnapshotSlot, _leader!.Value,
                 QuorumMessages.FetchSnapshot(_self.ClusterId, _self.Key, Epoch, _incoming!.Id, _incoming.Position, _settings));
         }
     }
 
-    private void OnPieceResponse(QuorumOutput.Send sent, FetchSnapshotResponse? response)
+    private void OnFetchSnapshotResponse(QuorumOutput.Send sent, FetchSnapshotResponse? response)
     {
-        var isCurrent = _pieces.TryEnd(sent.Token, _now + _settings.RetryBackoffMs);
+        var isCurrent = _fetchSnapshotSlot.TryEnd(sent.Token, _now + _settings.RetryBackoffMs);
         if (response is not { ErrorCode: ErrorCode.None } || QuorumMessages.Partition(response) is not { } result)
         {
             return;
@@ -151,14 +151,14 @@ public sealed partial class QuorumMachine
         var leaderId = result.CurrentLeader.LeaderId;
         var reportedEndpoint = response.NodeEndpoints.Find(endpoint => endpoint.NodeId == leaderId);
         QuorumPeer? reportedLeader = reportedEndpoint is null ? null : new QuorumPeer(reportedEndpoint.NodeId, reportedEndpoint.Host, reportedEndpoint.Port);
-        AdoptEpochAndLeader(result.CurrentLeader.LeaderEpoch, PeerOf(leaderId, reportedLeader));
-        if (isCurrent && IsFollowing(leaderId, result.CurrentLeader.LeaderEpoch) && WantsPieces)
+        AdoptEpochAndLeader(result.CurrentLeader.LeaderEpoch, ResolveLeaderAddress(leaderId, reportedLeader));
+        if (isCurrent && IsFollowing(leaderId, result.CurrentLeader.LeaderEpoch) && IsFetchingSnapshot)
         {
-            TakePiece(result);
+            AppendSnapshotChunk(result);
         }
     }
 
-    private void TakePiece(FetchSnapshotResponse.PartitionSnapshot response)
+    private void AppendSnapshotChunk(FetchSnapshotResponse.PartitionSnapshot response)
     {
         var incoming = _incoming!;
         var piece = response.UnalignedRecords.Memory;
@@ -166,18 +166,18 @@ public sealed partial class QuorumMachine
             || piece.Length > _settings.FetchMaxBytes || !incoming.TryTake(response.Position, piece.Length, response.Size))
         {
             // The leader has no such snapshot any more: the next fetch brings its next offer.
-            DropIncoming();
-            _fetch.NotBefore(_now + _settings.RetryBackoffMs);
+            DropIncompleteSnapshot();
+            _fetchSlot.NotBefore(_now + _settings.RetryBackoffMs);
             return;
         }
 
         _outputs.Add(new QuorumOutput.AppendSnapshotPiece(incoming.Id, piece));
         OnLeaderContact();
-        _pieces.NotBefore(_now);
+        _fetchSnapshotSlot.NotBefore(_now);
         if (incoming.IsComplete)
         {
             _outputs.Add(new QuorumOutput.FreezeSnapshot(incoming.Id));
-            _fetch.NotBefore(_now + _settings.FetchMaxWaitMs);
+            _fetchSlot.NotBefore(_now + _settings.FetchMaxWaitMs);
         }
     }
 
@@ -190,26 +190,26 @@ public sealed partial class QuorumMachine
         }
 
         var snapshot = new SnapshotId(partitionRequest.SnapshotId.EndOffset, partitionRequest.SnapshotId.Epoch);
-        var error = partitionRequest.Position < 0 ? ErrorCode.PositionOutOfRange : FetchError(request.ClusterId, request.ReplicaId, partitionRequest.CurrentLeaderEpoch);
-        var response = PieceResponseOf(error ?? ErrorCode.None, partitionRequest);
+        var error = partitionRequest.Position < 0 ? ErrorCode.PositionOutOfRange : ValidateFetch(request.ClusterId, request.ReplicaId, partitionRequest.CurrentLeaderEpoch);
+        var response = CreateFetchSnapshotResponse(error ?? ErrorCode.None, partitionRequest);
         if (error is not null)
         {
             response.ErrorCode = ToTopLevelError(error.Value);
-            Respond(requestId, response);
+            RespondWhenDurable(requestId, response);
             return;
         }
 
         if (request.ReplicaId >= 0)
         {
             var replica = new ReplicaKey(request.ReplicaId, partitionRequest.ReplicaDirectoryId);
-            _leadership!.Fetched(replica, _log.Voters.Contains(replica), ackedOffset: null, _log.EndOffset, _now, _settings.MaxReplicas);
+            _leadership!.TryRecordFetch(replica, _log.Voters.Contains(replica), ackedOffset: null, _log.EndOffset, _now, _settings.MaxReplicas);
         }
 
         var maxBytes = Math.Clamp(request.MaxBytes, 1, _settings.FetchMaxBytes);
         _outputs.Add(new QuorumOutput.RespondWithSnapshot(requestId, response, snapshot, partitionRequest.Position, maxBytes));
     }
 
-    private FetchSnapshotResponse PieceResponseOf(ErrorCode error, FetchSnapshotRequest.PartitionSnapshot partitionRequest) => new()
+    private FetchSnapshotResponse CreateFetchSnapshotResponse(ErrorCode error, FetchSnapshotRequest.PartitionSnapshot partitionRequest) => new()
     {
         Topics = [new()
         {
@@ -223,6 +223,6 @@ public sealed partial class QuorumMachine
                 UnalignedRecords = Records.Empty,
             }],
         }],
-        NodeEndpoints = LeaderAddress() is { } at ? [new() { NodeId = at.Id, Host = at.Host, Port = at.Port }] : [],
+        NodeEndpoints = GetLeaderAddress() is { } at ? [new() { NodeId = at.Id, Host = at.Host, Port = at.Port }] : [],
     };
 }

@@ -33,8 +33,8 @@ public sealed partial class QuorumMachine
 
     private void OnAddVoter(long requestId, AddRaftVoterRequest request)
     {
-        var newcomer = NewVoterOf(request);
-        var error = RequestError(request.ClusterId);
+        var newcomer = ParseNewVoter(request);
+        var error = ValidateClusterAndRole(request.ClusterId);
         if (error == ErrorCode.None)
         {
             error = ValidateAddVoter(newcomer);
@@ -42,12 +42,12 @@ public sealed partial class QuorumMachine
 
         if (error != ErrorCode.None)
         {
-            Respond(requestId, AddResponseOf(error, null));
+            RespondWhenDurable(requestId, CreateAddVoterResponse(error, null));
             return;
         }
 
         var waitMs = Math.Clamp(request.TimeoutMs, 0, _settings.VoterChangeMaxMs);
-        _voterChange = new VoterChange(requestId, newcomer, _now + waitMs, request.AckWhenCommitted, AddResponseOf);
+        _voterChange = new VoterChange(requestId, newcomer, _now + waitMs, request.AckWhenCommitted, CreateAddVoterResponse);
     }
 
     private ErrorCode ValidateAddVoter(Voter? newcomer)
@@ -57,7 +57,7 @@ public sealed partial class QuorumMachine
             return ErrorCode.InvalidRequest;
         }
 
-        if (!MayChange)
+        if (!CanChangeVoters)
         {
             return ErrorCode.RequestTimedOut;
         }
@@ -66,7 +66,7 @@ public sealed partial class QuorumMachine
     }
 
     /// <summary>The voter to add. Null if the request is incomplete, or has no endpoint with the same listener name as this replica's.</summary>
-    private Voter? NewVoterOf(AddRaftVoterRequest request)
+    private Voter? ParseNewVoter(AddRaftVoterRequest request)
     {
         var name = _self.Endpoints[0].Name;
         var endpoints = request.Listeners.DistinctBy(listener => listener.Name).OrderBy(listener => listener.Name != name)
@@ -79,7 +79,7 @@ public sealed partial class QuorumMachine
     private void OnRemoveVoter(long requestId, RemoveRaftVoterRequest request)
     {
         var key = new ReplicaKey(request.VoterId, request.VoterDirectoryId);
-        var error = RequestError(request.ClusterId);
+        var error = ValidateClusterAndRole(request.ClusterId);
         if (error == ErrorCode.None)
         {
             error = ValidateRemoveVoter(key);
@@ -87,11 +87,11 @@ public sealed partial class QuorumMachine
 
         if (error != ErrorCode.None)
         {
-            Respond(requestId, RemoveResponseOf(error, null));
+            RespondWhenDurable(requestId, CreateRemoveVoterResponse(error, null));
             return;
         }
 
-        _voterChange = new VoterChange(requestId, null, _now + _settings.VoterChangeMaxMs, true, RemoveResponseOf);
+        _voterChange = new VoterChange(requestId, null, _now + _settings.VoterChangeMaxMs, true, CreateRemoveVoterResponse);
         AppendVoters(_log.Voters.Without(request.VoterId));
     }
 
@@ -102,7 +102,7 @@ public sealed partial class QuorumMachine
             return ErrorCode.InvalidRequest;
         }
 
-        if (!MayChange)
+        if (!CanChangeVoters)
         {
             return ErrorCode.RequestTimedOut;
         }
@@ -116,7 +116,7 @@ public sealed partial class QuorumMachine
         var key = new ReplicaKey(request.VoterId, request.VoterDirectoryId);
         ImmutableArray<QuorumEndpoint> endpoints =
             [.. request.Listeners.Select(listener => new QuorumEndpoint(listener.Name, listener.Host, listener.Port))];
-        var error = RequestError(request.ClusterId);
+        var error = ValidateClusterAndRole(request.ClusterId);
         if (error == ErrorCode.None)
         {
             error = ValidateUpdateVoter(key, endpoints, request.CurrentLeaderEpoch);
@@ -124,17 +124,17 @@ public sealed partial class QuorumMachine
 
         if (error != ErrorCode.None || _log.Voters.Find(key.Id)!.HasEndpoints(endpoints))
         {
-            Respond(requestId, UpdateResponseOf(error, null));
+            RespondWhenDurable(requestId, CreateUpdateVoterResponse(error, null));
             return;
         }
 
-        _voterChange = new VoterChange(requestId, null, _now + _settings.VoterChangeMaxMs, true, UpdateResponseOf);
+        _voterChange = new VoterChange(requestId, null, _now + _settings.VoterChangeMaxMs, true, CreateUpdateVoterResponse);
         AppendVoters(_log.Voters.With(new Voter(key, endpoints)));
     }
 
     private ErrorCode ValidateUpdateVoter(ReplicaKey key, ImmutableArray<QuorumEndpoint> endpoints, int leaderEpoch)
     {
-        if (!MayChange)
+        if (!CanChangeVoters)
         {
             return ErrorCode.RequestTimedOut;
         }
@@ -152,9 +152,9 @@ public sealed partial class QuorumMachine
         return _log.Voters.Contains(key) ? ErrorCode.None : ErrorCode.VoterNotFound;
     }
 
-    private UpdateRaftVoterResponse UpdateResponseOf(ErrorCode error, string? message)
+    private UpdateRaftVoterResponse CreateUpdateVoterResponse(ErrorCode error, string? message)
     {
-        var at = LeaderAddress();
+        var at = GetLeaderAddress();
         return new UpdateRaftVoterResponse
         {
             ErrorCode = error,
@@ -162,7 +162,7 @@ public sealed partial class QuorumMachine
         };
     }
 
-    private UpdateRaftVoterRequest OwnVoterUpdate() => new()
+    private UpdateRaftVoterRequest CreateUpdateVoterRequest() => new()
     {
         ClusterId = _self.ClusterId,
         CurrentLeaderEpoch = Epoch,
@@ -177,7 +177,7 @@ public sealed partial class QuorumMachine
     {
         // A successful update arrives through the log, so wait longer before asking again.
         var wait = response is { ErrorCode: ErrorCode.None } ? _settings.FetchTimeoutMs : _settings.ElectionTimeoutMs;
-        _update.TryEnd(sent.Token, _now + wait);
+        _updateVoterSlot.TryEnd(sent.Token, _now + wait);
     }
 
     private void OnNewVoterResponse(QuorumOutput.Send sent, ApiVersionsResponse? response)
@@ -206,13 +206,13 @@ public sealed partial class QuorumMachine
         }
     }
 
-    private static AddRaftVoterResponse AddResponseOf(ErrorCode error, string? message) =>
-        new() { ErrorCode = error, ErrorMessage = message ?? Describe(error) };
+    private static AddRaftVoterResponse CreateAddVoterResponse(ErrorCode error, string? message) =>
+        new() { ErrorCode = error, ErrorMessage = message ?? DescribeVoterChangeError(error) };
 
-    private static RemoveRaftVoterResponse RemoveResponseOf(ErrorCode error, string? message) =>
-        new() { ErrorCode = error, ErrorMessage = message ?? Describe(error) };
+    private static RemoveRaftVoterResponse CreateRemoveVoterResponse(ErrorCode error, string? message) =>
+        new() { ErrorCode = error, ErrorMessage = message ?? DescribeVoterChangeError(error) };
 
-    private ErrorCode RequestError(string? clusterId)
+    private ErrorCode ValidateClusterAndRole(string? clusterId)
     {
         if (clusterId is not null && clusterId != _self.ClusterId)
         {
@@ -223,9 +223,9 @@ public sealed partial class QuorumMachine
     }
 
     /// <summary>Whether this leader knows all earlier voter changes, and none is pending.</summary>
-    private bool MayChange => HighWatermark > _leadership!.EpochStart && _log.VotersOffset < HighWatermark && _voterChange is null;
+    private bool CanChangeVoters => HighWatermark > _leadership!.EpochStart && _log.VotersOffset < HighWatermark && _voterChange is null;
 
-    private static string? Describe(ErrorCode error) => error switch
+    private static string? DescribeVoterChangeError(ErrorCode error) => error switch
     {
         ErrorCode.None => null,
         ErrorCode.NotLeaderOrFollower => "This replica does not lead the metadata quorum.",
@@ -239,13 +239,13 @@ public sealed partial class QuorumMachine
 
     private void AppendVoters(VoterSet voters)
     {
-        AppendOwn(ControlRecords.ToBatch(_now, voters.ToRecord()));
+        AppendAsLeader(ControlRecords.ToBatch(_now, voters.ToRecord()));
         if (_voterChange is { } change)
         {
             change.Offset = _log.VotersOffset;
             if (!change.AckWhenCommitted)
             {
-                CompleteChange(change, ErrorCode.None, null);
+                RespondToVoterChange(change, ErrorCode.None, null);
             }
         }
 
@@ -259,7 +259,7 @@ public sealed partial class QuorumMachine
         {
             if (change.Probe.IsDue(_now))
             {
-                Send(change.Probe, newcomer.Peer, new ApiVersionsRequest { ClientSoftwareName = "milena", ClientSoftwareVersion = "1" });
+                SendRequest(change.Probe, newcomer.Peer, new ApiVersionsRequest { ClientSoftwareName = "milena", ClientSoftwareVersion = "1" });
             }
 
             // Add the voter only if it was caught up recently, so that it does not delay the next commits.
@@ -271,7 +271,7 @@ public sealed partial class QuorumMachine
                 return;
             }
         }
-        else if (_voterChange is null && AddressIsOutdated && MayChange)
+        else if (_voterChange is null && AddressIsOutdated && CanChangeVoters)
         {
             AppendVoters(_log.Voters.With(new Voter(_self.Key, _self.Endpoints)));
         }
@@ -287,7 +287,7 @@ public sealed partial class QuorumMachine
         if (_voterChange is { Offset: { } offset } change && offset < HighWatermark)
         {
             _voterChange = null;
-            CompleteChange(change, ErrorCode.None, null);
+            RespondToVoterChange(change, ErrorCode.None, null);
         }
 
         if (!IsVoter && _log.VotersOffset < HighWatermark)
@@ -303,16 +303,16 @@ public sealed partial class QuorumMachine
         if (_voterChange is { } change)
         {
             _voterChange = null;
-            CompleteChange(change, error, message);
+            RespondToVoterChange(change, error, message);
         }
     }
 
-    private void CompleteChange(VoterChange change, ErrorCode error, string? message)
+    private void RespondToVoterChange(VoterChange change, ErrorCode error, string? message)
     {
         if (!change.HasResponse)
         {
             change.HasResponse = true;
-            Respond(change.RequestId, change.Response(error, message));
+            RespondWhenDurable(change.RequestId, change.Response(error, message));
         }
     }
 }

@@ -97,11 +97,11 @@ public sealed partial class QuorumMachine
     /// <summary>When <see cref="Tick"/> is due next, unless another input arrives first.</summary>
     public long NextDeadlineMs => Math.Max(_now, Role switch
     {
-        QuorumRole.Unattached => UnattachedDeadline(),
-        QuorumRole.Prospective or QuorumRole.Candidate => CampaignDeadline(),
-        QuorumRole.Leader => LeaderDeadline(),
-        QuorumRole.Follower => FollowerDeadline(),
-        QuorumRole.Resigned => ResignedDeadline(),
+        QuorumRole.Unattached => GetUnattachedDeadline(),
+        QuorumRole.Prospective or QuorumRole.Candidate => GetCampaignDeadline(),
+        QuorumRole.Leader => GetLeaderDeadline(),
+        QuorumRole.Follower => GetFollowerDeadline(),
+        QuorumRole.Resigned => GetResignedDeadline(),
         _ => throw new InvalidOperationException($"No such role: {Role}"),
     });
 
@@ -127,7 +127,7 @@ public sealed partial class QuorumMachine
     public void Tick(long nowMs)
     {
         _now = Math.Max(_now, nowMs);
-        Proceed();
+        RunDueSteps();
     }
 
     /// <summary>The log is on the disk below <paramref name="offset"/>, as it was in <paramref name="generation"/>.</summary>
@@ -136,7 +136,7 @@ public sealed partial class QuorumMachine
         _now = Math.Max(_now, nowMs);
         _log.Flushed(generation, offset);
         AdvanceHighWatermark();
-        Proceed();
+        RunDueSteps();
     }
 
     public void ElectionStateWritten(long version, long nowMs)
@@ -151,7 +151,7 @@ public sealed partial class QuorumMachine
             }
         }
 
-        Proceed();
+        RunDueSteps();
     }
 
     /// <summary>A request from another replica, or from an administrator; it ends in a response, at once or later, or in a drop.</summary>
@@ -170,10 +170,10 @@ public sealed partial class QuorumMachine
                 OnVote(requestId, vote);
                 break;
             case BeginQuorumEpochRequest begin:
-                OnBegin(requestId, begin);
+                OnBeginQuorumEpoch(requestId, begin);
                 break;
             case EndQuorumEpochRequest end:
-                OnEnd(requestId, end);
+                OnEndQuorumEpoch(requestId, end);
                 break;
             case FetchRequest fetch:
                 OnFetch(requestId, fetch);
@@ -191,14 +191,14 @@ public sealed partial class QuorumMachine
                 OnUpdateVoter(requestId, update);
                 break;
             case ApiVersionsRequest:
-                Respond(requestId, QuorumApis.Versions());
+                RespondWhenDurable(requestId, QuorumApis.Versions());
                 break;
             default:
                 _outputs.Add(new QuorumOutput.Drop(requestId));
                 break;
         }
 
-        Proceed();
+        RunDueSteps();
     }
 
     /// <param name="response">Null when there was none in time, or the peer was not reached.</param>
@@ -220,7 +220,7 @@ public sealed partial class QuorumMachine
                 OnFetchResponse(sent, response as FetchResponse);
                 break;
             case (FetchSnapshotRequest, _):
-                OnPieceResponse(sent, response as FetchSnapshotResponse);
+                OnFetchSnapshotResponse(sent, response as FetchSnapshotResponse);
                 break;
             case (UpdateRaftVoterRequest, _):
                 OnUpdateVoterResponse(sent, response as UpdateRaftVoterResponse);
@@ -232,7 +232,7 @@ public sealed partial class QuorumMachine
                 throw new ArgumentException($"This machine does not send {sent.Request.GetType().Name}.");
         }
 
-        Proceed();
+        RunDueSteps();
     }
 
     /// <summary>Appends one batch as the leader of <paramref name="epoch"/>, stamping its offset and epoch in place.</summary>
@@ -245,8 +245,8 @@ public sealed partial class QuorumMachine
             return null;
         }
 
-        AppendOwn(batch);
-        Proceed();
+        AppendAsLeader(batch);
+        RunDueSteps();
         return _log.EndOffset - 1;
     }
 
@@ -261,11 +261,11 @@ public sealed partial class QuorumMachine
             Resign();
         }
 
-        Proceed();
+        RunDueSteps();
     }
 
     /// <summary>Performs the steps that the time and the last input made due. Nothing is sent until the epoch and vote are on disk.</summary>
-    private void Proceed()
+    private void RunDueSteps()
     {
         // A role that ends hands over to the next, which may have to send at once: a few steps, never many.
         QuorumRole before;
@@ -327,7 +327,7 @@ public sealed partial class QuorumMachine
     };
 
     /// <summary>Changes the election state. Outgoing messages wait until a new epoch or vote is on disk, but not for a new leader id.</summary>
-    private void SetElection(ElectionState state)
+    private void SetElectionState(ElectionState state)
     {
         if (state == _election)
         {
@@ -345,7 +345,7 @@ public sealed partial class QuorumMachine
         _outputs.Add(new QuorumOutput.WriteElectionState(_electionVersion, state));
     }
 
-    private void Respond(long requestId, IResponseMessage response)
+    private void RespondWhenDurable(long requestId, IResponseMessage response)
     {
         var result = new QuorumOutput.Respond(requestId, response);
         if (IsElectionStateDurable)
@@ -358,7 +358,7 @@ public sealed partial class QuorumMachine
         }
     }
 
-    private void Send(RequestSlot slot, QuorumPeer to, IRequestMessage request)
+    private void SendRequest(RequestSlot slot, QuorumPeer to, IRequestMessage request)
     {
         if (Invariant.Enabled) Invariant.Check(IsElectionStateDurable);
         var token = ++_lastToken;
@@ -367,7 +367,7 @@ public sealed partial class QuorumMachine
     }
 
     /// <summary>Appends this leader's own batch, which is stamped here.</summary>
-    private void AppendOwn(Memory<byte> batch)
+    private void AppendAsLeader(Memory<byte> batch)
     {
         RecordBatchHeader.SetBaseOffset(batch.Span, _log.EndOffset);
         RecordBatchHeader.SetLeaderEpoch(batch.Span, Epoch);
@@ -381,7 +381,7 @@ public sealed partial class QuorumMachine
         _outputs.Add(new QuorumOutput.Append(batches));
     }
 
-    private long RandomElectionTimeout() => _settings.ElectionTimeoutMs + _random.Next(_settings.ElectionTimeoutMs);
+    private long NextElectionTimeoutMs() => _settings.ElectionTimeoutMs + _random.Next(_settings.ElectionTimeoutMs);
 
     private IEnumerable<Voter> OtherVoters => _log.Voters.All.Where(voter => voter.Key != _self.Key);
 }

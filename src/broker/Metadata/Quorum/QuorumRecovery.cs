@@ -52,8 +52,8 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
             ? header.LeaderEpoch == epoch
             : header.LeaderEpoch <= election.Epoch);
         ReadSnapshot();
-        var usable = UsableOf(segments);
-        var end = EndOf(usable);
+        var usable = FindUsableSegments(segments);
+        var end = FindLogEnd(usable);
         if (!checkpoint.Log.IsCoveredBy(end.Epoch, end.EndOffset))
         {
             ReportLoss(checkpoint.Log, end);
@@ -63,7 +63,7 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
             QuorumEvents.SegmentsUnused(environment.Logger, segments.Count - usable.Count, string.Join("; ", _problems));
         }
 
-        KeepOnly(usable, segments);
+        SetAsideUnusableFiles(usable, segments);
     }
 
     /// <summary>Without a checkpoint a loss cannot be measured, so any other damage stops the start.</summary>
@@ -71,7 +71,7 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
     {
         var segments = SegmentScan.OfFolder(_disk, folder, _ => true);
         ReadSnapshot();
-        UsableOf(segments);
+        FindUsableSegments(segments);
         if (segments.Count == 0 || !_disk.FileExists(Path.Combine(folder, QuorumStateFile.FileName)))
         {
             _problems.Add($"'{folder}' lacks its log or its {QuorumStateFile.FileName}");
@@ -122,7 +122,7 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
     }
 
     /// <summary>The segments that continue the snapshot without a gap. The last of them may end in damage.</summary>
-    private List<SegmentScan> UsableOf(List<SegmentScan> segments)
+    private List<SegmentScan> FindUsableSegments(List<SegmentScan> segments)
     {
         var snapshotEnd = Snapshot?.Id.EndOffset ?? 0;
         var first = segments.FindLastIndex(segment => segment.BaseOffset <= snapshotEnd);
@@ -150,7 +150,7 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
         return segments[first..(last + 1)];
     }
 
-    private EpochEnd EndOf(List<SegmentScan> usable) => usable
+    private EpochEnd FindLogEnd(List<SegmentScan> usable) => usable
         .Select(segment => new EpochEnd(segment.LastEpoch, segment.EndOffset))
         .Append(new EpochEnd(Snapshot?.Id.Epoch ?? 0, Snapshot?.Id.EndOffset ?? 0))
         .MaxBy(end => (end.Epoch, end.EndOffset));
@@ -171,7 +171,7 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
         Lost = acknowledged;
     }
 
-    private void KeepOnly(List<SegmentScan> usable, List<SegmentScan> segments)
+    private void SetAsideUnusableFiles(List<SegmentScan> usable, List<SegmentScan> segments)
     {
         foreach (var segment in segments.Except(usable).Reverse())
         {
@@ -180,7 +180,7 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
 
         if (usable is [.., { Problem: not null } last])
         {
-            Cut(last);
+            TruncateAtDamage(last);
         }
 
         // Retention expects the log to reach back to every snapshot.
@@ -194,7 +194,7 @@ internal sealed class QuorumRecovery(string folder, QuorumCheckpointFile checkpo
         _disk.SyncFolder(folder);
     }
 
-    private void Cut(SegmentScan segment)
+    private void TruncateAtDamage(SegmentScan segment)
     {
         if (Lost is not null)
         {

@@ -49,7 +49,7 @@ public sealed class QuorumStateFile(IDisk disk, string folder)
     {
         try
         {
-            return Parse(JsonNode.Parse(disk.ReadAll(_path)));
+            return ParseElectionState(JsonNode.Parse(disk.ReadAll(_path)));
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException or FormatException or ArgumentException)
         {
@@ -57,7 +57,7 @@ public sealed class QuorumStateFile(IDisk disk, string folder)
         }
     }
 
-    private ElectionState Parse(JsonNode? json)
+    private ElectionState ParseElectionState(JsonNode? json)
     {
         int ReadNumber(string name) => json?[name]?.GetValue<int>() ?? throw new FormatException($"it has no {name}");
         var version = ReadNumber("data_version");

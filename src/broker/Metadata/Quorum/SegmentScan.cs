@@ -18,14 +18,14 @@ internal sealed record SegmentScan(string Path, long BaseOffset, long EndOffset,
         {
             if (LogFiles.TryParse(path, LogFiles.LogSuffix, out var baseOffset))
             {
-                segments.Add(Of(disk, path, baseOffset, hasValidEpoch));
+                segments.Add(ScanSegment(disk, path, baseOffset, hasValidEpoch));
             }
         }
 
         return segments;
     }
 
-    private static SegmentScan Of(IDisk disk, string path, long baseOffset, Func<RecordBatchHeader, bool> hasValidEpoch)
+    private static SegmentScan ScanSegment(IDisk disk, string path, long baseOffset, Func<RecordBatchHeader, bool> hasValidEpoch)
     {
         using var file = disk.Open(path, FileOpenMode.Read);
         var length = disk.FileLength(path);

@@ -9,7 +9,7 @@ internal sealed class VoteTally
 
     public IEnumerable<ReplicaKey> Granting => _votes.Where(vote => vote.Value).Select(vote => vote.Key);
 
-    public RequestSlot SlotOf(ReplicaKey voter)
+    public RequestSlot GetOrAddSlot(ReplicaKey voter)
     {
         if (!_slots.TryGetValue(voter, out var slot))
         {
@@ -28,15 +28,15 @@ internal sealed class VoteTally
     public void RecordUnreachable(ReplicaKey voter) => _silent.Add(voter);
 
     /// <summary>Counts only the votes of current voters, even if other replicas were asked.</summary>
-    public bool IsWon(VoterSet voters) => Count(voters, granted: true) >= voters.Majority;
+    public bool IsWon(VoterSet voters) => CountVotes(voters, granted: true) >= voters.Majority;
 
-    public bool IsLost(VoterSet voters) => Count(voters, granted: false) > voters.Count - voters.Majority;
+    public bool IsLost(VoterSet voters) => CountVotes(voters, granted: false) > voters.Count - voters.Majority;
 
     /// <summary>
     /// A voter refused, and all others have voted or are unreachable: two candidates split the vote while the remaining voters are down.
     /// </summary>
     public bool IsStuck(VoterSet voters) =>
-        Count(voters, granted: false) > 0 && voters.All.All(voter => HasVoted(voter.Key) || _silent.Contains(voter.Key));
+        CountVotes(voters, granted: false) > 0 && voters.All.All(voter => HasVoted(voter.Key) || _silent.Contains(voter.Key));
 
-    private int Count(VoterSet voters, bool granted) => _votes.Count(vote => vote.Value == granted && voters.Contains(vote.Key));
+    private int CountVotes(VoterSet voters, bool granted) => _votes.Count(vote => vote.Value == granted && voters.Contains(vote.Key));
 }

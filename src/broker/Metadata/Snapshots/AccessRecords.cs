@@ -7,7 +7,7 @@ namespace Milena.Metadata.Snapshots;
 /// <summary>The records that rebuild users, rules, quotas and delegation tokens, in a deterministic order.</summary>
 internal static class AccessRecords
 {
-    public static IEnumerable<IMessage> Of(AccessImage access) => Quotas(access).Concat(Rules(access)).Concat(Credentials(access))
+    public static IEnumerable<IMessage> Of(AccessImage access) => CreateQuotaRecords(access).Concat(CreateAclRecords(access)).Concat(CreateCredentialRecords(access))
         .Concat(access.Tokens.Values.OrderBy(token => token.Id, StringComparer.Ordinal).Select(Of));
 
     public static DelegationTokenRecord Of(IssuedToken token) => new()
@@ -31,7 +31,7 @@ internal static class AccessRecords
         Iterations = credential.Iterations,
     };
 
-    private static IEnumerable<IMessage> Quotas(AccessImage access) =>
+    private static IEnumerable<IMessage> CreateQuotaRecords(AccessImage access) =>
         from entity in access.Quotas.OrderBy(entity => entity.Key.ToString(), StringComparer.Ordinal)
         from quota in entity.Value
         select new ClientQuotaRecord
@@ -41,7 +41,7 @@ internal static class AccessRecords
             Value = quota.Value,
         };
 
-    private static IEnumerable<IMessage> Rules(AccessImage access) =>
+    private static IEnumerable<IMessage> CreateAclRecords(AccessImage access) =>
         access.Rules.OrderBy(rule => rule.Key).Select(rule => new AccessControlEntryRecord
         {
             Id = rule.Key,
@@ -54,7 +54,7 @@ internal static class AccessRecords
             PermissionType = (sbyte)rule.Value.Permission,
         });
 
-    private static IEnumerable<IMessage> Credentials(AccessImage access) =>
+    private static IEnumerable<IMessage> CreateCredentialRecords(AccessImage access) =>
         from user in access.Users
         from hash in ScramHashes.All
         where user.Value[hash] is not null

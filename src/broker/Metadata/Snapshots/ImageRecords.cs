@@ -34,7 +34,7 @@ public static class ImageRecords
             }
         }
 
-        foreach (var config in Configs(image))
+        foreach (var config in CreateConfigRecords(image))
         {
             yield return config;
         }
@@ -51,7 +51,7 @@ public static class ImageRecords
         }
     }
 
-    private static IEnumerable<ConfigRecord> Configs(MetadataImage image) =>
+    private static IEnumerable<ConfigRecord> CreateConfigRecords(MetadataImage image) =>
         from resource in image.Configs.Keys.OrderBy(resource => resource.Type).ThenBy(resource => resource.Name, StringComparer.Ordinal)
         from config in image.Configs[resource]
         select new ConfigRecord { ResourceType = (sbyte)resource.Type, ResourceName = resource.Name, Name = config.Key, Value = config.Value };

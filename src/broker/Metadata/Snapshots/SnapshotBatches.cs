@@ -30,7 +30,7 @@ public static class SnapshotBatches
             ? [header]
             : [header, (ControlRecordType.KRaftVersion, new KRaftVersionRecord { KRaftVersion = KRaftVersion }),
                 (ControlRecordType.KRaftVoters, voters)];
-        yield return Control(id, 0, lastContainedTimestampMs, first);
+        yield return BuildControlBatch(id, 0, lastContainedTimestampMs, first);
         var next = (long)first.Length;
         RecordBatchBuilder? batch = null;
         try
@@ -42,14 +42,14 @@ public static class SnapshotBatches
                 if (batch.UncompressedBytes >= BatchBytes)
                 {
                     next += batch.RecordCount;
-                    yield return Finish(ref batch);
+                    yield return BuildAndReleaseBatch(ref batch);
                 }
             }
 
             if (batch is not null)
             {
                 next += batch.RecordCount;
-                yield return Finish(ref batch);
+                yield return BuildAndReleaseBatch(ref batch);
             }
         }
         finally
@@ -57,14 +57,14 @@ public static class SnapshotBatches
             batch?.Dispose();
         }
 
-        yield return Control(id, next, lastContainedTimestampMs, (ControlRecordType.SnapshotFooter, new SnapshotFooterRecord()));
+        yield return BuildControlBatch(id, next, lastContainedTimestampMs, (ControlRecordType.SnapshotFooter, new SnapshotFooterRecord()));
     }
 
     /// <summary>The type of control record that a key names; null if this version does not know the key's format.</summary>
     internal static ControlRecordType? TypeOf(ReadOnlySpan<byte> key) =>
         key.Length == KeyBytes ? (ControlRecordType)BinaryPrimitives.ReadInt16BigEndian(key[2..]) : null;
 
-    private static byte[] Finish(ref RecordBatchBuilder? batch)
+    private static byte[] BuildAndReleaseBatch(ref RecordBatchBuilder? batch)
     {
         using var finished = batch!;
         batch = null;
@@ -72,7 +72,7 @@ public static class SnapshotBatches
     }
 
     /// <remarks>Every one of these records has one version only, 0.</remarks>
-    private static byte[] Control(SnapshotId id, long offset, long timestampMs, params (ControlRecordType Type, IMessage Record)[] records)
+    private static byte[] BuildControlBatch(SnapshotId id, long offset, long timestampMs, params (ControlRecordType Type, IMessage Record)[] records)
     {
         using var builder = new RecordBatchBuilder { BaseOffset = offset, LeaderEpoch = id.Epoch, IsControl = true };
         foreach (var (type, record) in records)

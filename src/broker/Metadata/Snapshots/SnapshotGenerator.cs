@@ -46,7 +46,7 @@ public sealed class SnapshotGenerator : IAsyncDisposable
         {
             if (!_stopped && _writing.IsCompleted && _schedule.IsDue(_clock.Now, _log.BytesSinceSnapshot))
             {
-                _writing = OwnThreads.Run(Write);
+                _writing = OwnThreads.Run(WriteSnapshot);
             }
         }
     }
@@ -72,7 +72,7 @@ public sealed class SnapshotGenerator : IAsyncDisposable
         await WhenIdleAsync();
     }
 
-    private void Write()
+    private void WriteSnapshot()
     {
         var image = _current();
         try

@@ -42,7 +42,7 @@ public sealed class SnapshotReader
                 return false;
             }
 
-            var wrong = reader.Take(header, batch);
+            var wrong = reader.ConsumeBatch(header, batch);
             if (wrong is null && header.LeaderEpoch != id.Epoch)
             {
                 wrong = "is of another epoch than the name says";
@@ -72,7 +72,7 @@ public sealed class SnapshotReader
     public static long? TryReadTimestamp(IDiskFile file, long length)
     {
         var reader = new SnapshotReader();
-        return TryReadBatch(file, 0, length, out var header, out var batch, out _) && reader.Take(header, batch) is null ? reader._timestampMs : null;
+        return TryReadBatch(file, 0, length, out var header, out var batch, out _) && reader.ConsumeBatch(header, batch) is null ? reader._timestampMs : null;
     }
 
     private static bool TryReadBatch(IDiskFile file, long position, long length, out RecordBatchHeader header, out byte[] batch, out string problem)
@@ -95,7 +95,7 @@ public sealed class SnapshotReader
     }
 
     /// <returns>Null if the batch is valid at this position, otherwise what is wrong with it.</returns>
-    private string? Take(in RecordBatchHeader header, byte[] batch)
+    private string? ConsumeBatch(in RecordBatchHeader header, byte[] batch)
     {
         if (_finished)
         {
@@ -115,7 +115,7 @@ public sealed class SnapshotReader
 
         if (header.Codec == CompressionCodec.None)
         {
-            return TakeRecords(header, batch.AsSpan(RecordBatchHeader.Size));
+            return ConsumeRecords(header, batch.AsSpan(RecordBatchHeader.Size));
         }
 
         if (!Compression.TryDecompress(
@@ -126,16 +126,16 @@ public sealed class SnapshotReader
 
         using (unpacked)
         {
-            return TakeRecords(header, unpacked!.Span);
+            return ConsumeRecords(header, unpacked!.Span);
         }
     }
 
-    private string? TakeRecords(in RecordBatchHeader header, ReadOnlySpan<byte> section)
+    private string? ConsumeRecords(in RecordBatchHeader header, ReadOnlySpan<byte> section)
     {
         var reader = new RecordReader(section);
         while (reader.TryRead(out var record))
         {
-            var problem = header.IsControl ? TakeControl(record) : TakeData(record);
+            var problem = header.IsControl ? ConsumeControlRecord(record) : ConsumeDataRecord(record);
             if (problem is not null)
             {
                 return problem;
@@ -145,7 +145,7 @@ public sealed class SnapshotReader
         return reader.Failed ? "holds a malformed record" : null;
     }
 
-    private string? TakeControl(in RecordView record)
+    private string? ConsumeControlRecord(in RecordView record)
     {
         var type = SnapshotBatches.TypeOf(record.Key);
         var isFirstRecord = _timestampMs is null;
@@ -175,7 +175,7 @@ public sealed class SnapshotReader
         return null;
     }
 
-    private string? TakeData(in RecordView record)
+    private string? ConsumeDataRecord(in RecordView record)
     {
         if (_timestampMs is null)
         {

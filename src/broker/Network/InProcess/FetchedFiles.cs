@@ -11,7 +11,7 @@ internal static class FetchedFiles
     /// <exception cref="EndOfStreamException">A file is shorter than the response says.</exception>
     public static async ValueTask<byte[]?> ReadAsync(IResponseMessage? response, Func<Action, Task> onDiskThread)
     {
-        if (InFiles(response) is not { Count: > 0 } fileRecords)
+        if (FindFileBackedRecords(response) is not { Count: > 0 } fileRecords)
         {
             return null;
         }
@@ -28,7 +28,7 @@ internal static class FetchedFiles
                 var read = RecordsReader.ReadCached(source, 0, memory.Span);
                 if (read < source.Length)
                 {
-                    await onDiskThread(() => ReadRest(source, read, memory.Span)).ConfigureAwait(false);
+                    await onDiskThread(() => ReadRemainingBytes(source, read, memory.Span)).ConfigureAwait(false);
                 }
 
                 replace(new Records(memory));
@@ -46,7 +46,7 @@ internal static class FetchedFiles
     }
 
     /// <summary>The response's file-backed records, each with a callback that replaces them.</summary>
-    private static List<(Records Records, Action<Records> Replace)>? InFiles(IResponseMessage? response) => response switch
+    private static List<(Records Records, Action<Records> Replace)>? FindFileBackedRecords(IResponseMessage? response) => response switch
     {
         FetchResponse fetch => FindInFetch(fetch),
         ShareFetchResponse shareFetch => FindInShareFetch(shareFetch),
@@ -77,7 +77,7 @@ internal static class FetchedFiles
         return found;
     }
 
-    private static void ReadRest(IRecordsSource source, int position, Span<byte> destination)
+    private static void ReadRemainingBytes(IRecordsSource source, int position, Span<byte> destination)
     {
         while (position < destination.Length)
         {

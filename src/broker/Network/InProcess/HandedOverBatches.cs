@@ -33,7 +33,7 @@ internal readonly struct HandedOverBatches
     /// Undoes what the node has written into the batch headers in the client's memory, so that the client can send the batches again. Call it only
     /// when the node no longer reads them.
     /// </summary>
-    public void GiveBack()
+    public void RestoreHeaders()
     {
         foreach (var (header, original) in _headers)
         {

@@ -25,7 +25,7 @@ internal sealed class InProcessConnection : IBrokerConnection
     private bool _isDisposed;
 
     /// <summary>Why new requests are refused. Running requests continue.</summary>
-    private volatile string? _rejectsBecause;
+    private volatile string? _closeReason;
 
     /// <param name="nodeClosed">Cancelled when the node takes no clients any more.</param>
     public InProcessConnection(
@@ -50,11 +50,11 @@ internal sealed class InProcessConnection : IBrokerConnection
             Principal = client.Principal,
             Host = client.Host
         };
-        _order = new InProcessOrder(dispatcher, (call, response) => _ = FinishAsync(call, response));
-        _throttled = new ThrottledRequests<InProcessCall>(_client, StartUnlessAbandoned, Failed);
+        _order = new InProcessOrder(dispatcher, (call, response) => _ = CompleteCallAsync(call, response));
+        _throttled = new ThrottledRequests<InProcessCall>(_client, StartUnlessAbandoned, FailCallAndClose);
     }
 
-    public bool IsClosed => _rejectsBecause is not null || _client.Closed.IsCancellationRequested;
+    public bool IsClosed => _closeReason is not null || _client.Closed.IsCancellationRequested;
 
     public short VersionOf(ApiKey key)
     {
@@ -69,7 +69,7 @@ internal sealed class InProcessConnection : IBrokerConnection
     public async Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
         where T : IResponseMessage
     {
-        var response = await SendAsync(key, request, timeout, cancellation).ConfigureAwait(false);
+        var response = await SendRequestAsync(key, request, timeout, cancellation).ConfigureAwait(false);
         if (response.Message is not T message)
         {
             throw new InvalidDataException(
@@ -82,7 +82,7 @@ internal sealed class InProcessConnection : IBrokerConnection
     /// <summary>Completes only when the node has handled the request, because the node reads the caller's buffers until then.</summary>
     /// <exception cref="IOException">The node refuses the request, or has stopped.</exception>
     public Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) =>
-        SendAsync(key, request, Timeout.InfiniteTimeSpan, cancellation);
+        SendRequestAsync(key, request, Timeout.InfiniteTimeSpan, cancellation);
 
     /// <summary>Closes the connection; pending requests fail.</summary>
     public async ValueTask DisposeAsync()
@@ -94,11 +94,11 @@ internal sealed class InProcessConnection : IBrokerConnection
         }
     }
 
-    private async Task<InProcessResponse> SendAsync(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
+    private async Task<InProcessResponse> SendRequestAsync(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
     {
         var version = VersionOf(key);
         cancellation.ThrowIfCancellationRequested();
-        if (_rejectsBecause is { } reason)
+        if (_closeReason is { } reason)
         {
             throw new IOException($"The connection to the node is closed: {reason}.");
         }
@@ -127,7 +127,7 @@ internal sealed class InProcessConnection : IBrokerConnection
         }
     }
 
-    private async Task FinishAsync(InProcessCall call, ValueTask<IResponseMessage?> response)
+    private async Task CompleteCallAsync(InProcessCall call, ValueTask<IResponseMessage?> response)
     {
         IResponseMessage? message;
         try
@@ -136,17 +136,17 @@ internal sealed class InProcessConnection : IBrokerConnection
         }
         catch (Exception e)
         {
-            Failed(call, e);
+            FailCallAndClose(call, e);
             return;
         }
         finally
         {
-            call.Batches?.GiveBack();
+            call.Batches?.RestoreHeaders();
             _order.OnResponse(call);
         }
 
         _timeouts.RecordThrottleTime(message);
-        _rejectsBecause ??= call.Context.CloseReason;
+        _closeReason ??= call.Context.CloseReason;
         try
         {
             var buffer = await FetchedFiles.ReadAsync(message, _onDiskThread).ConfigureAwait(false);
@@ -154,21 +154,21 @@ internal sealed class InProcessConnection : IBrokerConnection
         }
         catch (Exception e)
         {
-            Failed(call, e);
+            FailCallAndClose(call, e);
         }
     }
 
     /// <summary>
     /// Fails the request and refuses new ones, so that the client reconnects as it would over TCP. Other running requests are not affected.
     /// </summary>
-    private void Failed(InProcessCall call, Exception cause)
+    private void FailCallAndClose(InProcessCall call, Exception cause)
     {
         if (cause is not (CloseConnectionException or IOException or OperationCanceledException or ObjectDisposedException))
         {
             NetworkLog.HandlerFailed(_log, cause, call.Context.ApiKey, call.Context.ApiVersion);
         }
 
-        _rejectsBecause ??= cause.Message;
+        _closeReason ??= cause.Message;
         call.TrySetException(new IOException($"The node gives no response: {cause.Message}", cause));
     }
 }

@@ -14,7 +14,7 @@ public sealed class InProcessListener(
     string name, string host, int port, IRequestDispatcher dispatcher, Func<Action, Task> onDiskThread, ILogger log) : IDisposable
 {
     private readonly CancellationTokenSource _closed = new();
-    private readonly Lazy<BrokerVersions> _versions = new(() => VersionsOf(dispatcher));
+    private readonly Lazy<BrokerVersions> _versions = new(() => GetServedVersions(dispatcher));
     private volatile bool _isOpen;
     private int _connections;
 
@@ -44,7 +44,7 @@ public sealed class InProcessListener(
         return new InProcessConnection(id, name, clientId, client, dispatcher, _versions.Value, onDiskThread, _closed.Token, log);
     }
 
-    private static BrokerVersions VersionsOf(IRequestDispatcher dispatcher)
+    private static BrokerVersions GetServedVersions(IRequestDispatcher dispatcher)
     {
         var ranges = new List<ApiVersionsResponse.ApiVersion>();
         foreach (var api in ApiCatalog.All)

@@ -12,7 +12,7 @@ internal sealed class InProcessOrder(IRequestDispatcher dispatcher, Action<InPro
 {
     private readonly Lock _lock = new();
     private readonly ConcurrentQueue<InProcessCall> _waiting = new();
-    private int _pending;
+    private int _pendingCount;
     private short _lastApiKey;
     private bool _isStarting;
 
@@ -22,11 +22,11 @@ internal sealed class InProcessOrder(IRequestDispatcher dispatcher, Action<InPro
         if (ServiceThreads.IsCurrent)
         {
             // On a thread of low priority, a handler would hold the broker's locks for longer, and pass the priority to threads that it starts.
-            ThreadPool.QueueUserWorkItem(static order => order.LockAndStartDue(), this, preferLocal: false);
+            ThreadPool.QueueUserWorkItem(static order => order.LockAndStartReadyCalls(), this, preferLocal: false);
         }
         else
         {
-            LockAndStartDue();
+            LockAndStartReadyCalls();
         }
     }
 
@@ -37,21 +37,21 @@ internal sealed class InProcessOrder(IRequestDispatcher dispatcher, Action<InPro
         {
             lock (_lock)
             {
-                _pending--;
-                StartDue();
+                _pendingCount--;
+                StartReadyCalls();
             }
         }
     }
 
-    private void LockAndStartDue()
+    private void LockAndStartReadyCalls()
     {
         lock (_lock)
         {
-            StartDue();
+            StartReadyCalls();
         }
     }
 
-    private void StartDue()
+    private void StartReadyCalls()
     {
         if (_isStarting)
         {
@@ -66,20 +66,20 @@ internal sealed class InProcessOrder(IRequestDispatcher dispatcher, Action<InPro
             if (!next.IsParked)
             {
                 _lastApiKey = next.Context.ApiKey;
-                _pending++;
+                _pendingCount++;
             }
 
             // Dispatch under the lock: a handler fixes its request's order before its first await.
-            started(next, Dispatch(next));
+            started(next, DispatchCallAsync(next));
         }
 
         _isStarting = false;
     }
 
     private bool CanStart(InProcessCall call) =>
-        _pending == 0 || dispatcher.MayOverlap(_lastApiKey, call.Context.ApiKey);
+        _pendingCount == 0 || dispatcher.MayOverlap(_lastApiKey, call.Context.ApiKey);
 
-    private ValueTask<IResponseMessage?> Dispatch(InProcessCall call)
+    private ValueTask<IResponseMessage?> DispatchCallAsync(InProcessCall call)
     {
         try
         {

@@ -9,7 +9,7 @@ namespace Milena.Network;
 /// <param name="security">For the TCP connections; null for plaintext without a login.</param>
 public sealed class InProcessTransport(Func<string, int, InProcessListener?> find, ClientSecurity? security = null) : ITransport
 {
-    private readonly TcpTransport _others = new(security);
+    private readonly TcpTransport _tcpTransport = new(security);
 
     /// <summary>For a process with one node.</summary>
     public InProcessTransport(InProcessListener node, ClientSecurity? security = null)
@@ -39,8 +39,8 @@ public sealed class InProcessTransport(Func<string, int, InProcessListener?> fin
             throw new IOException(reason);
         }
 
-        return await _others.ConnectAsync(host, port, clientId, timeout, cancellation).ConfigureAwait(false);
+        return await _tcpTransport.ConnectAsync(host, port, clientId, timeout, cancellation).ConfigureAwait(false);
     }
 
-    public ValueTask DisposeAsync() => _others.DisposeAsync();
+    public ValueTask DisposeAsync() => _tcpTransport.DisposeAsync();
 }

@@ -22,7 +22,7 @@ public sealed class ClientLogin
     private readonly LoginSettings _settings;
     private readonly AuditTrail? _audit;
     private readonly TimeProvider _time;
-    private OfferedMechanism? _chosen;
+    private OfferedMechanism? _selectedMechanism;
     private IExchange? _exchange;
     private long _loggedInAt;
     private TimeSpan? _lifetime;
@@ -50,7 +50,7 @@ public sealed class ClientLogin
     internal bool TakesBareTokens => _takesBareTokens;
 
     /// <returns>Null for a request that the client may send now, else why the connection must be closed.</returns>
-    internal string? RejectionReason(short apiKey)
+    internal string? GetRejectionReason(short apiKey)
     {
         if ((ApiKey)apiKey is ApiKey.ApiVersions or ApiKey.SaslHandshake or ApiKey.SaslAuthenticate)
         {
@@ -81,13 +81,13 @@ public sealed class ClientLogin
             return response;
         }
 
-        _chosen = _settings.Mechanisms.FirstOrDefault(mechanism => mechanism.Mechanism.Name == request.Mechanism);
-        _exchange = _chosen?.Mechanism.Begin(new ClientOrigin(_client.ListenerName, _client.RemoteAddress));
+        _selectedMechanism = _settings.Mechanisms.FirstOrDefault(mechanism => mechanism.Mechanism.Name == request.Mechanism);
+        _exchange = _selectedMechanism?.Mechanism.Begin(new ClientOrigin(_client.ListenerName, _client.RemoteAddress));
         if (_exchange is null)
         {
             response.ErrorCode = ErrorCode.UnsupportedSaslMechanism;
             context.CloseReason =
-                $"it wants to authenticate by '{Shown(request.Mechanism)}', and sasl.enabled.mechanisms has {string.Join(", ", response.Mechanisms)}";
+                $"it wants to authenticate by '{SanitizeForLog(request.Mechanism)}', and sasl.enabled.mechanisms has {string.Join(", ", response.Mechanisms)}";
         }
 
         _takesBareTokens = _exchange is not null && context.ApiVersion == BareTokensVersion;
@@ -107,27 +107,27 @@ public sealed class ClientLogin
             case ExchangeStep.Challenge challenge:
                 return new SaslAuthenticateResponse { AuthBytes = challenge.Bytes };
             case ExchangeStep.Accepted accepted when _isDone && !Principal.ByName.Equals(accepted.Principal, _client.Principal):
-                return await RejectAsync(
+                return await RejectLoginAsync(
                     context, $"it was {_client.Principal} and reauthenticated as {accepted.Principal}", "A connection cannot change its user.");
             case ExchangeStep.Accepted accepted when accepted.ValidUntil <= _time.GetUtcNow():
-                return await RejectAsync(context, "its token has expired", "The token has expired.");
+                return await RejectLoginAsync(context, "its token has expired", "The token has expired.");
             case ExchangeStep.Accepted accepted:
-                var lifetimeMs = Accept(accepted);
+                var lifetimeMs = StartSession(accepted);
                 return new SaslAuthenticateResponse { AuthBytes = accepted.Bytes, SessionLifetimeMs = lifetimeMs };
             case ExchangeStep.Rejected rejected:
-                return await RejectAsync(context, rejected.Reason, rejected.Response);
+                return await RejectLoginAsync(context, rejected.Reason, rejected.Response);
             default:
                 throw new InvalidOperationException("An authentication step is of no known kind.");
         }
     }
 
     /// <returns>The session's lifetime in ms; 0 if unlimited.</returns>
-    private long Accept(ExchangeStep.Accepted accepted)
+    private long StartSession(ExchangeStep.Accepted accepted)
     {
         // The client is told a duration, and reauthenticates by it. A later step of the wall clock must not change it.
         _loggedInAt = _time.GetTimestamp();
         _lifetime = accepted.ValidUntil - _time.GetUtcNow();
-        var maxSession = _chosen!.MaxSession;
+        var maxSession = _selectedMechanism!.MaxSession;
         var exceedsMaxSession = _lifetime is null || _lifetime > maxSession;
         if (maxSession > TimeSpan.Zero && exceedsMaxSession)
         {
@@ -137,23 +137,23 @@ public sealed class ClientLogin
         _exchange = null;
         _takesBareTokens = false;
         _isDelegated = accepted.IsDelegated;
-        _client.LoggedIn(accepted.Principal, accepted.Host);
+        _client.SetPrincipal(accepted.Principal, accepted.Host);
         _isDone = true;
         return _lifetime is { } lifetime ? Math.Max(1, (long)lifetime.TotalMilliseconds) : 0;
     }
 
     /// <summary>Refuses the login after a delay, which slows down password guessing. The response reveals nothing about users.</summary>
-    private async ValueTask<SaslAuthenticateResponse> RejectAsync(RequestContext context, string reason, string response)
+    private async ValueTask<SaslAuthenticateResponse> RejectLoginAsync(RequestContext context, string reason, string response)
     {
         _exchange = null;
-        _audit?.Add(new AuditEvent.FailedLogin(_audit.Now, AuditTrail.KafkaLogin, _client.RemoteAddress, _chosen!.Mechanism.Name, reason));
+        _audit?.Add(new AuditEvent.FailedLogin(_audit.Now, AuditTrail.KafkaLogin, _client.RemoteAddress, _selectedMechanism!.Mechanism.Name, reason));
         await Task.Delay(_settings.FailureDelay, _time, _client.Closed).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        context.CloseReason = $"its authentication by {_chosen!.Mechanism.Name} failed: {reason}";
+        context.CloseReason = $"its authentication by {_selectedMechanism!.Mechanism.Name} failed: {reason}";
         return new SaslAuthenticateResponse { ErrorCode = ErrorCode.SaslAuthenticationFailed, ErrorMessage = response };
     }
 
     /// <summary>Shortens text from a client and replaces control characters, so that it is safe in a log line.</summary>
-    private static string Shown(string name)
+    private static string SanitizeForLog(string name)
     {
         var printable = name.Take(MaxLoggedChars).Select(letter => char.IsControl(letter) ? '?' : letter);
         return new string(printable.ToArray());

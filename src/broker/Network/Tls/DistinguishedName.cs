@@ -24,11 +24,11 @@ internal static class DistinguishedName
     };
 
     /// <returns>Null for a name that cannot be read.</returns>
-    public static string? TextOf(X500DistinguishedName name)
+    public static string? Format(X500DistinguishedName name)
     {
         try
         {
-            return Read(name);
+            return FormatRelativeNames(name);
         }
         catch (AsnContentException)
         {
@@ -36,7 +36,7 @@ internal static class DistinguishedName
         }
     }
 
-    private static string Read(X500DistinguishedName name)
+    private static string FormatRelativeNames(X500DistinguishedName name)
     {
         var relativeNames = new List<string>();
         var sequence = new AsnReader(name.RawData, AsnEncodingRules.BER).ReadSequence();
@@ -48,7 +48,7 @@ internal static class DistinguishedName
             while (set.HasData)
             {
                 var attribute = set.ReadSequence();
-                attributes.Add(Write(attribute.ReadObjectIdentifier(), attribute));
+                attributes.Add(FormatAttribute(attribute.ReadObjectIdentifier(), attribute));
             }
 
             relativeNames.Add(string.Join('+', attributes));
@@ -58,13 +58,13 @@ internal static class DistinguishedName
         return string.Join(',', relativeNames);
     }
 
-    private static string Write(string oid, AsnReader value)
+    private static string FormatAttribute(string oid, AsnReader value)
     {
         var tag = value.PeekTag();
         var tagNumber = (UniversalTagNumber)tag.TagValue;
         if (Keywords.TryGetValue(oid, out var keyword) && tag.TagClass == TagClass.Universal && IsText(tagNumber))
         {
-            return $"{keyword}={Escape(value.ReadCharacterString(tagNumber))}";
+            return $"{keyword}={EscapeValue(value.ReadCharacterString(tagNumber))}";
         }
 
         return $"{keyword ?? oid}=#{Convert.ToHexStringLower(value.ReadEncodedValue().Span)}";
@@ -74,7 +74,7 @@ internal static class DistinguishedName
         tag is UniversalTagNumber.UTF8String or UniversalTagNumber.PrintableString or UniversalTagNumber.IA5String
         or UniversalTagNumber.BMPString or UniversalTagNumber.T61String;
 
-    private static string Escape(string text)
+    private static string EscapeValue(string text)
     {
         var escaped = new StringBuilder();
         for (var i = 0; i < text.Length; i++)

@@ -12,15 +12,15 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
     private const int MinBufferedBytes = 32 * 1024;
 
     /// <summary>The first byte of every TLS connection.</summary>
-    private const byte Handshake = 22;
+    private const byte HandshakeContentType = 22;
 
-    private byte[] _ahead = [];
-    private int _from;
-    private int _to;
-    private byte[] _gathered = [];
-    private int _gatheredBytes;
-    private bool _gathers;
-    private bool _hasBegun;
+    private byte[] _readBuffer = [];
+    private int _readStart;
+    private int _readEnd;
+    private byte[] _writeBuffer = [];
+    private int _bufferedWriteBytes;
+    private bool _isBufferingWrites;
+    private bool _hasCheckedFirstByte;
 
     /// <summary>Whether the client's first byte was not TLS.</summary>
     public bool IsPlain { get; private set; }
@@ -39,27 +39,27 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
         set => throw new NotSupportedException();
     }
 
-    /// <summary>Buffers writes until <see cref="SendGatheredAsync"/>, or until the buffer is full.</summary>
-    public void Gather() => _gathers = true;
+    /// <summary>Buffers writes until <see cref="SendBufferedWritesAsync"/>, or until the buffer is full.</summary>
+    public void StartBufferingWrites() => _isBufferingWrites = true;
 
-    public async ValueTask SendGatheredAsync(bool more)
+    public async ValueTask SendBufferedWritesAsync(bool more)
     {
-        _gathers = false;
-        var bytes = _gatheredBytes;
-        _gatheredBytes = 0;
+        _isBufferingWrites = false;
+        var bytes = _bufferedWriteBytes;
+        _bufferedWriteBytes = 0;
         try
         {
-            await socket.SendAsync(_gathered.AsMemory(0, bytes), more);
+            await socket.SendAsync(_writeBuffer.AsMemory(0, bytes), more);
         }
         finally
         {
-            Return(ref _gathered);
+            ReturnToPool(ref _writeBuffer);
         }
     }
 
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        if (_from == _to)
+        if (_readStart == _readEnd)
         {
             if (buffer.IsEmpty || socket.Available < MinBufferedBytes)
             {
@@ -68,19 +68,19 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
                 return read;
             }
 
-            _ahead = BytePool.Rent(MaxBytes);
-            var received = await socket.ReceiveAsync(_ahead);
-            CheckFirstByteIsTls(_ahead, received);
-            _from = 0;
-            _to = received;
+            _readBuffer = BytePool.Rent(MaxBytes);
+            var received = await socket.ReceiveAsync(_readBuffer);
+            CheckFirstByteIsTls(_readBuffer, received);
+            _readStart = 0;
+            _readEnd = received;
         }
 
-        var copiedBytes = Math.Min(buffer.Length, _to - _from);
-        _ahead.AsSpan(_from, copiedBytes).CopyTo(buffer.Span);
-        _from += copiedBytes;
-        if (_from == _to)
+        var copiedBytes = Math.Min(buffer.Length, _readEnd - _readStart);
+        _readBuffer.AsSpan(_readStart, copiedBytes).CopyTo(buffer.Span);
+        _readStart += copiedBytes;
+        if (_readStart == _readEnd)
         {
-            Return(ref _ahead);
+            ReturnToPool(ref _readBuffer);
         }
 
         return copiedBytes;
@@ -88,27 +88,27 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
 
     public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        if (!_gathers)
+        if (!_isBufferingWrites)
         {
             await socket.SendAsync(buffer, more: false);
             return;
         }
 
-        if (_gatheredBytes + buffer.Length > _gathered.Length)
+        if (_bufferedWriteBytes + buffer.Length > _writeBuffer.Length)
         {
-            if (_gatheredBytes > 0 && _gathered.Length >= MaxBytes)
+            if (_bufferedWriteBytes > 0 && _writeBuffer.Length >= MaxBytes)
             {
-                await socket.SendAsync(_gathered.AsMemory(0, _gatheredBytes), more: true);
-                _gatheredBytes = 0;
+                await socket.SendAsync(_writeBuffer.AsMemory(0, _bufferedWriteBytes), more: true);
+                _bufferedWriteBytes = 0;
             }
             else
             {
-                Grow(_gatheredBytes + buffer.Length);
+                GrowWriteBuffer(_bufferedWriteBytes + buffer.Length);
             }
         }
 
-        buffer.Span.CopyTo(_gathered.AsSpan(_gatheredBytes));
-        _gatheredBytes += buffer.Length;
+        buffer.Span.CopyTo(_writeBuffer.AsSpan(_bufferedWriteBytes));
+        _bufferedWriteBytes += buffer.Length;
     }
 
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
@@ -146,10 +146,10 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
 
     private void CheckFirstByteIsTls(Memory<byte> buffer, int read)
     {
-        if (!_hasBegun && read > 0)
+        if (!_hasCheckedFirstByte && read > 0)
         {
-            _hasBegun = true;
-            IsPlain = buffer.Span[0] != Handshake;
+            _hasCheckedFirstByte = true;
+            IsPlain = buffer.Span[0] != HandshakeContentType;
             if (IsPlain)
             {
                 throw new IOException("The client speaks without TLS.");
@@ -157,15 +157,15 @@ internal sealed class EncryptedStream(ClientSocket socket) : Stream
         }
     }
 
-    private void Grow(int bytes)
+    private void GrowWriteBuffer(int bytes)
     {
-        var larger = BytePool.Rent(Math.Max(bytes, Math.Min(2 * _gathered.Length, MaxBytes)));
-        _gathered.AsSpan(0, _gatheredBytes).CopyTo(larger);
-        Return(ref _gathered);
-        _gathered = larger;
+        var larger = BytePool.Rent(Math.Max(bytes, Math.Min(2 * _writeBuffer.Length, MaxBytes)));
+        _writeBuffer.AsSpan(0, _bufferedWriteBytes).CopyTo(larger);
+        ReturnToPool(ref _writeBuffer);
+        _writeBuffer = larger;
     }
 
-    private static void Return(ref byte[] array)
+    private static void ReturnToPool(ref byte[] array)
     {
         if (array.Length > 0)
         {

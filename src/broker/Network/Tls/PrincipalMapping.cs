@@ -34,7 +34,7 @@ public sealed partial class PrincipalMapping
             var pattern = rule.Groups["pattern"];
             if (pattern.Success)
             {
-                _rules.Add((Parse(pattern.Value), rule.Groups["replacement"].Value, rule.Groups["letters"].Value));
+                _rules.Add((CompilePattern(pattern.Value), rule.Groups["replacement"].Value, rule.Groups["letters"].Value));
             }
             else
             {
@@ -52,7 +52,7 @@ public sealed partial class PrincipalMapping
     {
         try
         {
-            return Apply(subject);
+            return ApplyFirstMatchingRule(subject);
         }
         catch (RegexMatchTimeoutException)
         {
@@ -60,7 +60,7 @@ public sealed partial class PrincipalMapping
         }
     }
 
-    private string? Apply(string subject)
+    private string? ApplyFirstMatchingRule(string subject)
     {
         foreach (var (pattern, replacement, caseFlag) in _rules)
         {
@@ -84,7 +84,7 @@ public sealed partial class PrincipalMapping
         return null;
     }
 
-    private static Regex Parse(string pattern)
+    private static Regex CompilePattern(string pattern)
     {
         try
         {

@@ -26,7 +26,7 @@ public sealed class ServerTls
     {
         _time = time;
         _report = tell;
-        _state = Load(options, clientCertificates, mapping);
+        _state = LoadState(options, clientCertificates, mapping);
     }
 
     private sealed record State(CertificateStores Stores, ClientCertificates ClientCertificates, PrincipalMapping Mapping);
@@ -41,7 +41,7 @@ public sealed class ServerTls
     /// <summary>Replaces the settings for new connections.</summary>
     /// <exception cref="FormatException">The settings cannot be used, and the previous ones stay. The message says why.</exception>
     public void Change(TlsOptions options, ClientCertificates clientCertificates, PrincipalMapping mapping) =>
-        _state = Load(options, clientCertificates, mapping);
+        _state = LoadState(options, clientCertificates, mapping);
 
     /// <summary>Changes only whether new connections are asked for a certificate.</summary>
     public void Change(ClientCertificates clientCertificates) => _state = _state with { ClientCertificates = clientCertificates };
@@ -49,7 +49,7 @@ public sealed class ServerTls
     /// <summary>The user for a client's certificate; null if no mapping rule matches its subject.</summary>
     public Principal? PrincipalOf(X509Certificate2 certificate)
     {
-        if (DistinguishedName.TextOf(certificate.SubjectName) is not { } subject)
+        if (DistinguishedName.Format(certificate.SubjectName) is not { } subject)
         {
             return null;
         }
@@ -110,7 +110,7 @@ public sealed class ServerTls
     private static bool IsOwnCertificate(X509Certificate2 presented, LoadedCertificates certificates) =>
         presented.RawDataMemory.Span.SequenceEqual(certificates.Identity!.TargetCertificate.RawDataMemory.Span);
 
-    private State Load(TlsOptions options, ClientCertificates clientCertificates, PrincipalMapping mapping)
+    private State LoadState(TlsOptions options, ClientCertificates clientCertificates, PrincipalMapping mapping)
     {
         var stores = new CertificateStores(options, _time, _report);
         if (stores.Current.Identity is null)

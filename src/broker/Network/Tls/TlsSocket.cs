@@ -9,7 +9,7 @@ namespace Milena.Network;
 internal sealed class TlsSocket : IClientSocket
 {
     /// <summary>A read of up to this size is waiting for the start of a request, which may take long.</summary>
-    private const int WaitingBytes = RequestReader.AheadBytes;
+    private const int MaxIdleReadBytes = RequestReader.AheadBytes;
 
     private readonly ClientSocket _socket;
     private readonly EncryptedStream _encrypted;
@@ -64,13 +64,13 @@ internal sealed class TlsSocket : IClientSocket
         }
         catch (AuthenticationException e)
         {
-            throw new AuthenticationException($"TLS cannot be set up: {Innermost(e).TrimEnd('.')}", e);
+            throw new AuthenticationException($"TLS cannot be set up: {GetInnermostMessage(e).TrimEnd('.')}", e);
         }
     }
 
     public async ValueTask<int> ReceiveAsync(Memory<byte> destination)
     {
-        if (destination.Length <= WaitingBytes)
+        if (destination.Length <= MaxIdleReadBytes)
         {
             // The zero-byte read waits without holding a buffer, which matters when many connected clients are idle.
             _ = await _tls.ReadAsync(Memory<byte>.Empty);
@@ -83,11 +83,11 @@ internal sealed class TlsSocket : IClientSocket
     {
         if (!bytes.IsEmpty)
         {
-            _encrypted.Gather();
+            _encrypted.StartBufferingWrites();
             await _tls.WriteAsync(bytes);
         }
 
-        await _encrypted.SendGatheredAsync(more);
+        await _encrypted.SendBufferedWritesAsync(more);
     }
 
     public (SendFileResult Sending, int Taken) SendFile(SafeFileHandle file, long position, int length) => (SendFileResult.Refused, 0);
@@ -101,5 +101,5 @@ internal sealed class TlsSocket : IClientSocket
         _socket.Dispose();
     }
 
-    private static string Innermost(Exception e) => e.InnerException is { } inner ? Innermost(inner) : e.Message;
+    private static string GetInnermostMessage(Exception e) => e.InnerException is { } inner ? GetInnermostMessage(inner) : e.Message;
 }

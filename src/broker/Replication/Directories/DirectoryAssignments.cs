@@ -22,13 +22,13 @@ internal sealed class DirectoryAssignments(
     /// <returns>The controller's response, once this broker has applied the decision; cancelled if the report is replaced or withdrawn.</returns>
     public Task<ErrorCode> SubmitAsync(ReplicaId id, Guid directory)
     {
-        if (Find(id) is { } pending && pending.Directory == directory)
+        if (FindPending(id) is { } pending && pending.Directory == directory)
         {
             return pending.Confirmation.Task;
         }
 
         var assignment = new PendingAssignment(directory, new TaskCompletionSource<ErrorCode>(TaskCreationOptions.RunContinuationsAsynchronously));
-        var replaced = Put(id, assignment);
+        var replaced = EnqueueItem(id, assignment);
         replaced?.Confirmation.TrySetCanceled();
         return assignment.Confirmation.Task;
     }
@@ -40,12 +40,12 @@ internal sealed class DirectoryAssignments(
     public void Settle(ReplicaId id, Guid directory)
     {
         // Keep a NoSpace report: it does not change the replica's directory, so the metadata cannot confirm it.
-        if (Find(id)?.Directory == DirectoryIds.NoSpace)
+        if (FindPending(id)?.Directory == DirectoryIds.NoSpace)
         {
             return;
         }
 
-        var pending = Remove(id);
+        var pending = RemovePending(id);
         if (pending is null)
         {
             return;
@@ -67,25 +67,25 @@ internal sealed class DirectoryAssignments(
     /// </summary>
     public void WithdrawStepDown(ReplicaId id)
     {
-        if (Find(id)?.Directory == DirectoryIds.NoSpace)
+        if (FindPending(id)?.Directory == DirectoryIds.NoSpace)
         {
             Withdraw(id);
         }
     }
 
     /// <summary>Cancels the pending report of a replica, for example because the replica is removed.</summary>
-    public void Withdraw(ReplicaId id) => Remove(id)?.Confirmation.TrySetCanceled();
+    public void Withdraw(ReplicaId id) => RemovePending(id)?.Confirmation.TrySetCanceled();
 
     protected override void Pending(int count, string reason) => ReplicationEvents.AssignmentsFailed(logger, count, reason);
 
     protected override async Task<bool> RequestAsync(
         IReadOnlyDictionary<ReplicaId, PendingAssignment> batch, long brokerEpoch, TimeSpan timeout)
     {
-        var response = await controller.AssignAsync(Request(batch, brokerEpoch), timeout).ConfigureAwait(false);
-        return Take(batch, response);
+        var response = await controller.AssignAsync(CreateRequest(batch, brokerEpoch), timeout).ConfigureAwait(false);
+        return CompleteAssignments(batch, response);
     }
 
-    private AssignReplicasToDirsRequest Request(IReadOnlyDictionary<ReplicaId, PendingAssignment> batch, long epoch)
+    private AssignReplicasToDirsRequest CreateRequest(IReadOnlyDictionary<ReplicaId, PendingAssignment> batch, long epoch)
     {
         var byDirectory = batch.GroupBy(pair => pair.Value.Directory, pair => pair.Key);
         return new() { BrokerId = brokerId, BrokerEpoch = epoch, Directories = [.. byDirectory.Select(ToDirectoryData)] };
@@ -103,7 +103,7 @@ internal sealed class DirectoryAssignments(
         return new() { TopicId = topic.Key, Partitions = [.. partitions] };
     }
 
-    private bool Take(IReadOnlyDictionary<ReplicaId, PendingAssignment> batch, AssignReplicasToDirsResponse response)
+    private bool CompleteAssignments(IReadOnlyDictionary<ReplicaId, PendingAssignment> batch, AssignReplicasToDirsResponse response)
     {
         if (response.ErrorCode != ErrorCode.None)
         {
@@ -120,7 +120,7 @@ internal sealed class DirectoryAssignments(
                 if (batch.TryGetValue(id, out var assignment))
                 {
                     // A rejection is final: the replica was deleted or reassigned, and the metadata will show that.
-                    Close(id, assignment);
+                    RemoveAnswered(id, assignment);
                     assignment.Confirmation.TrySetResult(partition.ErrorCode);
                     answeredCount++;
                 }

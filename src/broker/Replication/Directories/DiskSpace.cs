@@ -35,7 +35,7 @@ public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Ac
     /// </summary>
     private const int ChecksPerFreeSpace = 4;
 
-    private readonly Lock _measuring = new();
+    private readonly Lock _measureLock = new();
     private volatile FrozenDictionary<string, DiskShortage> _shortages = FrozenDictionary<string, DiskShortage>.Empty;
 
     /// <summary>One counter for all directories, because several may share a disk.</summary>
@@ -66,7 +66,7 @@ public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Ac
 
     private void Measure(string? writtenPath, int pendingBytes)
     {
-        lock (_measuring)
+        lock (_measureLock)
         {
             var previousShortages = _shortages;
             var shortages = new Dictionary<string, DiskShortage>();
@@ -80,7 +80,7 @@ public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Ac
                     Measured?.Invoke(directory.FullPath, usable, reserve);
                     var bytesToWrite = directory.FullPath == writtenPath ? pendingBytes : 0;
                     var free = Math.Max(0, usable - bytesToWrite);
-                    var shortage = Evaluate(directory.FullPath, reserve, free, previousShortages.GetValueOrDefault(directory.FullPath));
+                    var shortage = EvaluateShortage(directory.FullPath, reserve, free, previousShortages.GetValueOrDefault(directory.FullPath));
                     if (shortage is not null)
                     {
                         shortages.Add(shortage.Directory, shortage);
@@ -116,7 +116,7 @@ public sealed class DiskSpace(LogDirectories directories, Func<long> setting, Ac
     }
 
     /// <summary>A shortage ends only when an additional quarter of the reserve is free, so that it does not begin again at once.</summary>
-    private DiskShortage? Evaluate(string path, long reserve, long free, DiskShortage? previous)
+    private DiskShortage? EvaluateShortage(string path, long reserve, long free, DiskShortage? previous)
     {
         var hysteresis = reserve / 4;
         var enoughBytes = reserve > long.MaxValue - hysteresis ? long.MaxValue : reserve + hysteresis;

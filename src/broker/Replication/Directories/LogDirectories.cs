@@ -9,16 +9,16 @@ namespace Milena.Replication;
 /// <remarks>Safe for several threads.</remarks>
 public sealed class LogDirectories : IDiskErrorSink, IDisposable
 {
-    private readonly ConcurrentDictionary<string, Exception> _failed = new();
-    private readonly ConcurrentDictionary<TopicPartition, Guid> _preferred = new();
-    private readonly Lock _choosing = new();
+    private readonly ConcurrentDictionary<string, Exception> _failuresByPath = new();
+    private readonly ConcurrentDictionary<TopicPartition, Guid> _preferredDirectories = new();
+    private readonly Lock _placementLock = new();
     private readonly DiskThreads _creatingThreads = new("milena.create", max: 16);
     private readonly DiskThreads _threads = new("milena.disk", max: 2);
     private readonly DiskThreads _backgroundThreads = new("milena.aside", max: 4);
     private ImmutableArray<LogDirectory> _all = [];
 
     /// <summary>By the hash of a partition's name. Only one thread at a time may open or delete a log of that name.</summary>
-    private readonly Lock[] _opening = [.. Enumerable.Range(0, 256).Select(_ => new Lock())];
+    private readonly Lock[] _partitionLocks = [.. Enumerable.Range(0, 256).Select(_ => new Lock())];
 
     /// <summary>
     /// Raised once for each directory that fails, with its path. Runs on the thread that met the error, so handlers must not block.
@@ -35,10 +35,10 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     public ImmutableArray<LogDirectory> All => _all;
 
     /// <summary>The path and error of each failed directory, including those that failed at the start.</summary>
-    public IEnumerable<KeyValuePair<string, Exception>> Failures => _failed;
+    public IEnumerable<KeyValuePair<string, Exception>> Failures => _failuresByPath;
 
     /// <summary>The paths of all configured directories, including those that failed at the start.</summary>
-    public IEnumerable<string> Paths => _all.Select(directory => directory.FullPath).Union(_failed.Keys);
+    public IEnumerable<string> Paths => _all.Select(directory => directory.FullPath).Union(_failuresByPath.Keys);
 
     public IReadOnlyList<Guid> OnlineIds =>
         [.. _all.Where(directory => !IsOffline(directory.FullPath)).Select(directory => directory.Identity.DirectoryId)];
@@ -48,7 +48,7 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     /// </summary>
     public IReadOnlyList<LogDirectory> Offline => [.. _all.Where(directory => IsOffline(directory.FullPath))];
 
-    public bool IsOffline(string path) => _failed.ContainsKey(Path.GetFullPath(path));
+    public bool IsOffline(string path) => _failuresByPath.ContainsKey(Path.GetFullPath(path));
 
     public bool AllOffline => _all.All(directory => IsOffline(directory.FullPath));
 
@@ -56,7 +56,7 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
 
     public void DiskFailed(string logDirectory, Exception error)
     {
-        if (_failed.TryAdd(Path.GetFullPath(logDirectory), error))
+        if (_failuresByPath.TryAdd(Path.GetFullPath(logDirectory), error))
         {
             Failed?.Invoke(Path.GetFullPath(logDirectory), error);
         }
@@ -73,7 +73,7 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     public LogDirectory? Receiving(TopicPartition partition) => _all.FirstOrDefault(directory => directory.Futures.ContainsKey(partition));
 
     /// <summary>Sets the directory in which the partition is created when it is assigned to this broker.</summary>
-    public void Prefer(TopicPartition partition, LogDirectory directory) => _preferred[partition] = directory.Identity.DirectoryId;
+    public void Prefer(TopicPartition partition, LogDirectory directory) => _preferredDirectories[partition] = directory.Identity.DirectoryId;
 
     /// <summary>The log of a topic's partition; null if there is none, or if the log with that name belongs to another topic id.</summary>
     public Log? Find(TopicPartition partition, Guid topicId)
@@ -106,7 +106,7 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
             return openLog;
         }
 
-        lock (LockOf(partition))
+        lock (GetPartitionLock(partition))
         {
             if (Holding(partition) is { } directory)
             {
@@ -125,8 +125,8 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
                 directory.MarkStray(partition);
             }
 
-            var directoryId = _preferred.TryRemove(partition, out var preferred) ? preferred : wanted;
-            return Create(partition, topicId, settings, directoryId, cordoned);
+            var directoryId = _preferredDirectories.TryRemove(partition, out var preferred) ? preferred : wanted;
+            return CreateLog(partition, topicId, settings, directoryId, cordoned);
         }
     }
 
@@ -136,7 +136,7 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     /// <summary>Replaces the partition's log if it <see cref="MustReopen"/>. Blocks on the disk.</summary>
     public void ReopenIfInterrupted(TopicPartition partition)
     {
-        lock (LockOf(partition))
+        lock (GetPartitionLock(partition))
         {
             if (Holding(partition)?.Logs.GetValueOrDefault(partition) is { } log && MustReopen(log))
             {
@@ -155,7 +155,7 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
 
         var directory = Of(log);
         string? markedFolder;
-        lock (LockOf(partition))
+        lock (GetPartitionLock(partition))
         {
             markedFolder = directory.MarkDeleted(partition);
         }
@@ -212,7 +212,7 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
                 .ToList();
             foreach (var directory in bestFirst[1..])
             {
-                Leave(partition, directory, bestFirst[0].Logs[partition], setAside);
+                RemoveDuplicateLog(partition, directory, bestFirst[0].Logs[partition], setAside);
             }
         }
     }
@@ -220,7 +220,7 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
     /// <summary>
     /// If creating the log takes the chosen directory offline, the next directory is tried: the partition has no records there yet.
     /// </summary>
-    private Log Create(TopicPartition partition, Guid topicId, LogSettings settings, Guid wanted, IReadOnlySet<string> cordoned)
+    private Log CreateLog(TopicPartition partition, Guid topicId, LogSettings settings, Guid wanted, IReadOnlySet<string> cordoned)
     {
         while (true)
         {
@@ -228,9 +228,9 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
             try
             {
                 Log log;
-                lock (_choosing)
+                lock (_placementLock)
                 {
-                    chosen = Choose(wanted, cordoned);
+                    chosen = ChooseDirectory(wanted, cordoned);
                     log = chosen.OpenLog(partition, settings, syncsName: false);
                 }
 
@@ -251,9 +251,9 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
         }
     }
 
-    private Lock LockOf(TopicPartition partition) => _opening[(uint)partition.GetHashCode() % _opening.Length];
+    private Lock GetPartitionLock(TopicPartition partition) => _partitionLocks[(uint)partition.GetHashCode() % _partitionLocks.Length];
 
-    private LogDirectory Choose(Guid wanted, IReadOnlySet<string> cordoned)
+    private LogDirectory ChooseDirectory(Guid wanted, IReadOnlySet<string> cordoned)
     {
         var best = _all
             .Where(directory => !IsOffline(directory.FullPath))
@@ -261,10 +261,10 @@ public sealed class LogDirectories : IDiskErrorSink, IDisposable
             .ThenByDescending(directory => directory.Identity.DirectoryId == wanted)
             .ThenBy(directory => directory.Logs.Count)
             .FirstOrDefault();
-        return best ?? throw new LogIOException("No log directory is left.", _failed.Values.First());
+        return best ?? throw new LogIOException("No log directory is left.", _failuresByPath.Values.First());
     }
 
-    private void Leave(TopicPartition partition, LogDirectory directory, Log keptLog, Action<TopicPartition, string> setAside)
+    private void RemoveDuplicateLog(TopicPartition partition, LogDirectory directory, Log keptLog, Action<TopicPartition, string> setAside)
     {
         var duplicate = directory.Logs[partition];
         if (!LogCopy.IsPartOf(duplicate, keptLog))

@@ -17,7 +17,7 @@ namespace Milena.Replication;
 /// </remarks>
 internal sealed partial class LostReplicas(int brokerId, LogDirectories directories, MetadataStore metadata, ILogger logger)
 {
-    private const int MaxNamed = 10;
+    private const int MaxPartitionsInMessage = 10;
 
     private readonly HashSet<ReplicaId> _lost = [];
 
@@ -49,7 +49,7 @@ internal sealed partial class LostReplicas(int brokerId, LogDirectories director
                     _lost.Add(new ReplicaId(topic.Id, index, brokerId));
                     lostPartitions.Add(partition);
                 }
-                else if (registration.DirectoryOf(brokerId) != DirectoryIds.Unassigned && !LiesHere(registration))
+                else if (registration.DirectoryOf(brokerId) != DirectoryIds.Unassigned && !IsInOnlineDirectory(registration))
                 {
                     recoverablePartitions.Add(partition);
                 }
@@ -71,13 +71,13 @@ internal sealed partial class LostReplicas(int brokerId, LogDirectories director
         var paths = string.Join(", ", newDirectories.Select(directory => directory.FullPath));
         if (paths.Length > 0 && !directories.Failures.Any() && missingPartitions.Count > 0)
         {
-            ReplicationEvents.DirectoryEmptied(logger, paths, missingPartitions.Count, Named(missingPartitions));
+            ReplicationEvents.DirectoryEmptied(logger, paths, missingPartitions.Count, FormatPartitionList(missingPartitions));
         }
     }
 
     private void LogLostPartitions(List<TopicPartition> partitions)
     {
-        var names = Named(partitions);
+        var names = FormatPartitionList(partitions);
         // Do not advise accepting the loss if a directory has failed: the records may still be on that disk.
         if (directories.Failures.Any())
         {
@@ -162,12 +162,12 @@ internal sealed partial class LostReplicas(int brokerId, LogDirectories director
         }
     }
 
-    private static string Named(List<TopicPartition> partitions) =>
-        string.Join(", ", partitions.Take(MaxNamed)) + (partitions.Count > MaxNamed ? ", ..." : "");
+    private static string FormatPartitionList(List<TopicPartition> partitions) =>
+        string.Join(", ", partitions.Take(MaxPartitionsInMessage)) + (partitions.Count > MaxPartitionsInMessage ? ", ..." : "");
 
     private bool IsLost(PartitionRegistration registration)
     {
-        if (LiesHere(registration))
+        if (IsInOnlineDirectory(registration))
         {
             return false;
         }
@@ -184,7 +184,7 @@ internal sealed partial class LostReplicas(int brokerId, LogDirectories director
         return hadDirectory && registration.Holders is [var onlyHolder] && onlyHolder == brokerId;
     }
 
-    private bool LiesHere(PartitionRegistration registration) => directories.OnlineIds.Contains(registration.DirectoryOf(brokerId));
+    private bool IsInOnlineDirectory(PartitionRegistration registration) => directories.OnlineIds.Contains(registration.DirectoryOf(brokerId));
 
     [LoggerMessage(
         Level = LogLevel.Error,

@@ -9,9 +9,9 @@ internal sealed class MoveThread(int number) : IDisposable
     /// <summary>The number of unfinished moves assigned to this thread.</summary>
     public int Moves => Volatile.Read(ref _moves);
 
-    public void Begins() => Interlocked.Increment(ref _moves);
+    public void OnMoveStarted() => Interlocked.Increment(ref _moves);
 
-    public void Ended() => Interlocked.Decrement(ref _moves);
+    public void OnMoveEnded() => Interlocked.Decrement(ref _moves);
 
     /// <returns>False if the node is stopping: the action is not run.</returns>
     public bool Enqueue(Action action) => _thread.Enqueue(action);

@@ -36,7 +36,7 @@ internal sealed class ReplicaMove(Replica replica, LogDirectory target, MoveThre
     {
         if (_ended.TrySetResult())
         {
-            thread.Ended();
+            thread.OnMoveEnded();
         }
     }
 }

@@ -30,7 +30,7 @@ internal sealed class ReplicaMoves : IDisposable
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly ConcurrentDictionary<TopicPartition, ReplicaMove> _moves = new();
-    private readonly Lock _beginning = new();
+    private readonly Lock _beginLock = new();
     private readonly ImmutableArray<MoveThread> _threads;
     private volatile bool _stopping;
 
@@ -68,7 +68,7 @@ internal sealed class ReplicaMoves : IDisposable
     /// </summary>
     public void Begin(Replica replica, LogDirectory target)
     {
-        lock (_beginning)
+        lock (_beginLock)
         {
             var previousMove = Find(replica.TopicPartition);
             if (previousMove is not null)
@@ -81,7 +81,7 @@ internal sealed class ReplicaMoves : IDisposable
                 _ = CancelAsync(replica.TopicPartition);
             }
 
-            if (FolderOf(replica) == target.FullPath)
+            if (GetDirectoryPath(replica) == target.FullPath)
             {
                 return;
             }
@@ -89,10 +89,10 @@ internal sealed class ReplicaMoves : IDisposable
             // Use the thread of the cancelled move, so that its cleanup runs first.
             var moveThread = previousMove?.Thread ?? _threads.MinBy(thread => thread.Moves)!;
             var move = new ReplicaMove(replica, target, moveThread);
-            move.Thread.Begins();
+            move.Thread.OnMoveStarted();
             _moves[replica.TopicPartition] = move;
-            ReplicationEvents.MoveBegins(_logger, replica.TopicPartition, FolderOf(replica), target.FullPath);
-            move.Thread.Enqueue(() => Step(move));
+            ReplicationEvents.MoveBegins(_logger, replica.TopicPartition, GetDirectoryPath(replica), target.FullPath);
+            move.Thread.Enqueue(() => CopyNextPiece(move));
         }
     }
 
@@ -122,7 +122,7 @@ internal sealed class ReplicaMoves : IDisposable
         }
 
         move.Cancel();
-        var isQueued = move.Thread.Enqueue(() => Drop(move));
+        var isQueued = move.Thread.Enqueue(() => CleanUpCancelledMove(move));
         return isQueued ? move.Ended : Task.CompletedTask;
     }
 
@@ -162,7 +162,7 @@ internal sealed class ReplicaMoves : IDisposable
     /// <summary>Replaces the replica's log with the copy. The replica's actor must do nothing else meanwhile.</summary>
     public Task SwapAsync(ReplicaMove move)
     {
-        var task = new Task(() => Swap(move), TaskCreationOptions.RunContinuationsAsynchronously);
+        var task = new Task(() => ReplaceLogWithCopy(move), TaskCreationOptions.RunContinuationsAsynchronously);
         var isQueued = move.Thread.Enqueue(task.RunSynchronously);
         return isQueued ? task : Task.CompletedTask;
     }
@@ -179,16 +179,16 @@ internal sealed class ReplicaMoves : IDisposable
         }
     }
 
-    private static string FolderOf(Replica replica) => Path.GetDirectoryName(replica.Log.Folder)!;
+    private static string GetDirectoryPath(Replica replica) => Path.GetDirectoryName(replica.Log.Folder)!;
 
-    private void Step(ReplicaMove move) => Guarded(move, () =>
+    private void CopyNextPiece(ReplicaMove move) => RunMoveStep(move, () =>
     {
         // A move waits for the quota, and for free space in the target directory. A promised move does not wait, because the metadata already
         // shows the replica there.
         var pause = move.IsPromised ? TimeSpan.Zero : GetCopyPause(move);
         if (pause > TimeSpan.Zero)
         {
-            _ = StepLaterAsync(move, pause);
+            _ = CopyNextPieceLaterAsync(move, pause);
             return;
         }
 
@@ -206,7 +206,7 @@ internal sealed class ReplicaMoves : IDisposable
                 copy.Flush();
             }
 
-            move.Thread.Enqueue(() => Step(move));
+            move.Thread.Enqueue(() => CopyNextPiece(move));
             return;
         }
 
@@ -218,7 +218,7 @@ internal sealed class ReplicaMoves : IDisposable
         }
 
         move.IsPromised = true;
-        _ = SupervisedLoop.Ends(error => GiveUp(move, error.Message)).RunAsync(() => PromiseAsync(move), CancellationToken.None);
+        _ = SupervisedLoop.Ends(error => AbandonMove(move, error.Message)).RunAsync(() => ReportTargetToControllerAsync(move), CancellationToken.None);
     });
 
     private TimeSpan GetCopyPause(ReplicaMove move)
@@ -232,13 +232,13 @@ internal sealed class ReplicaMoves : IDisposable
         return quotaPause < MaxBackoff ? quotaPause : MaxBackoff;
     }
 
-    private async Task StepLaterAsync(ReplicaMove move, TimeSpan pause)
+    private async Task CopyNextPieceLaterAsync(ReplicaMove move, TimeSpan pause)
     {
         await Task.Delay(pause, _time).ConfigureAwait(false);
-        move.Thread.Enqueue(() => Step(move));
+        move.Thread.Enqueue(() => CopyNextPiece(move));
     }
 
-    private async Task PromiseAsync(ReplicaMove move)
+    private async Task ReportTargetToControllerAsync(ReplicaMove move)
     {
         var replica = move.Replica;
         do
@@ -248,11 +248,11 @@ internal sealed class ReplicaMoves : IDisposable
                 var response = await _assignments.SubmitAsync(replica.Id, move.Target.Identity.DirectoryId).ConfigureAwait(false);
                 if (response == ErrorCode.None)
                 {
-                    move.Thread.Enqueue(() => Step(move));
+                    move.Thread.Enqueue(() => CopyNextPiece(move));
                     return;
                 }
 
-                GiveUp(move, response.ToString());
+                AbandonMove(move, response.ToString());
                 return;
             }
             catch (OperationCanceledException)
@@ -265,11 +265,11 @@ internal sealed class ReplicaMoves : IDisposable
         while (!move.IsCancelled && !replica.Leadership.IsOffline
             && ReferenceEquals(_replicas.Find(replica.Id.TopicId, replica.Id.Partition), replica));
 
-        GiveUp(move, reason: null);
+        AbandonMove(move, reason: null);
     }
 
     /// <param name="reason">Null if the move has not failed but is no longer wanted.</param>
-    private void GiveUp(ReplicaMove move, string? reason)
+    private void AbandonMove(ReplicaMove move, string? reason)
     {
         if (reason is not null)
         {
@@ -277,14 +277,14 @@ internal sealed class ReplicaMoves : IDisposable
         }
 
         move.Cancel();
-        move.Thread.Enqueue(() => Drop(move));
+        move.Thread.Enqueue(() => CleanUpCancelledMove(move));
     }
 
-    private void Swap(ReplicaMove move) => Guarded(move, () =>
+    private void ReplaceLogWithCopy(ReplicaMove move) => RunMoveStep(move, () =>
     {
         var replica = move.Replica;
         var partition = move.Replica.TopicPartition;
-        var source = _directories.Find(FolderOf(replica))!;
+        var source = _directories.Find(GetDirectoryPath(replica))!;
         var copy = move.Target.Futures[partition];
         var copier = new LogCopy(replica.Log, copy);
         copier.Finish(PieceBytes);
@@ -307,12 +307,12 @@ internal sealed class ReplicaMoves : IDisposable
         var folder = source.MarkDeleted(partition);
         if (folder is not null)
         {
-            move.Thread.Enqueue(() => Delete(source, folder));
+            move.Thread.Enqueue(() => DeleteOldLog(source, folder));
         }
     });
 
     /// <summary>Runs after the actor has continued, because deleting a large log is slow.</summary>
-    private void Delete(LogDirectory directory, string folder)
+    private void DeleteOldLog(LogDirectory directory, string folder)
     {
         try
         {
@@ -327,7 +327,7 @@ internal sealed class ReplicaMoves : IDisposable
     }
 
     /// <summary>Runs a step of a move. A disk error or a damaged batch ends the move, and the replica stays where it is.</summary>
-    private void Guarded(ReplicaMove move, Action action)
+    private void RunMoveStep(ReplicaMove move, Action action)
     {
         if (_stopping || move.IsCancelled)
         {
@@ -342,7 +342,7 @@ internal sealed class ReplicaMoves : IDisposable
         {
             ReplicationEvents.MoveFailed(_logger, move.Replica.TopicPartition, move.Target.FullPath, e.Message);
             move.Cancel();
-            Drop(move);
+            CleanUpCancelledMove(move);
         }
 
         _replicas.Changed.Notify();
@@ -360,17 +360,17 @@ internal sealed class ReplicaMoves : IDisposable
         {
             ReplicationEvents.MoveStartsOver(_logger, move.Replica.TopicPartition, e.Message);
             // After the swap, the copy is the replica's log.
-            if (FolderOf(move.Replica) == move.Target.FullPath)
+            if (GetDirectoryPath(move.Replica) == move.Target.FullPath)
             {
                 return;
             }
 
             move.Target.DeleteFuture(move.Replica.TopicPartition);
-            _ = StepLaterAsync(move, MaxBackoff);
+            _ = CopyNextPieceLaterAsync(move, MaxBackoff);
         }
     }
 
-    private void Drop(ReplicaMove move)
+    private void CleanUpCancelledMove(ReplicaMove move)
     {
         var partition = move.Replica.TopicPartition;
         if (move.Ended.IsCompleted)
@@ -381,7 +381,7 @@ internal sealed class ReplicaMoves : IDisposable
         try
         {
             // If the replica's own disk has failed, keep the copy. The move continues when that disk works again.
-            if (!_directories.IsOffline(FolderOf(move.Replica)))
+            if (!_directories.IsOffline(GetDirectoryPath(move.Replica)))
             {
                 move.Target.DeleteFuture(partition);
             }

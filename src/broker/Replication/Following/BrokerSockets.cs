@@ -15,7 +15,7 @@ internal static class BrokerSockets
 {
     private const int ProbeAfterSeconds = 2;
     private const int ProbeIntervalSeconds = 1;
-    private const int Probes = 3;
+    private const int ProbeCount = 3;
 
     /// <summary>Linux's TCP_USER_TIMEOUT: how long sent bytes may stay unacknowledged. No probes are sent meanwhile.</summary>
     private const int UserTimeoutOption = 18;
@@ -39,12 +39,12 @@ internal static class BrokerSockets
         }
 
         var probeAfterSeconds = (int)Math.Ceiling(timeouts.ForSilence(TimeSpan.FromSeconds(ProbeAfterSeconds)).TotalSeconds);
-        var userTimeoutMs = (probeAfterSeconds + (Probes * ProbeIntervalSeconds)) * 1000;
+        var userTimeoutMs = (probeAfterSeconds + (ProbeCount * ProbeIntervalSeconds)) * 1000;
         // Set the options only after connecting: .NET cannot try a second address with a socket that has them.
         socket.TryEnableKeepAlive();
         socket.TrySetOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, probeAfterSeconds);
         socket.TrySetOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, ProbeIntervalSeconds);
-        socket.TrySetOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, Probes);
+        socket.TrySetOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount, ProbeCount);
         socket.TrySetLinuxTcpOption(UserTimeoutOption, userTimeoutMs);
     }
 

@@ -9,14 +9,14 @@ namespace Milena.Replication;
 internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle throttle)
 {
     private readonly Lock _gate = new();
-    private readonly Dictionary<FollowedKey, FollowedPartition> _all = [];
+    private readonly Dictionary<FollowedKey, FollowedPartition> _partitions = [];
     private readonly HashSet<FollowedKey> _changed = [];
-    private readonly HashSet<FollowedKey> _gone = [];
+    private readonly HashSet<FollowedKey> _removedFromSession = [];
     private readonly HashSet<FollowedKey> _paused = [];
     private readonly HashSet<FollowedKey> _behind = [];
 
     // The paused partitions by the end of their pause. An entry stays when its partition is removed or added again.
-    private readonly PriorityQueue<FollowedPartition, long> _due = new();
+    private readonly PriorityQueue<FollowedPartition, long> _pauseDeadlines = new();
 
     // Lagging partitions that the throttle keeps out of the fetch. None of them is also in _paused.
     private readonly HashSet<FollowedKey> _heldBack = [];
@@ -26,14 +26,14 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
     {
         lock (_gate)
         {
-            _all[followed.Key] = followed;
-            Forget(followed.Key);
+            _partitions[followed.Key] = followed;
+            ClearPauseAndThrottle(followed.Key);
             if (followed.IsBehind)
             {
                 _behind.Add(followed.Key);
             }
 
-            Change(followed.Key);
+            MarkChanged(followed.Key);
             _added.TrySetResult();
         }
     }
@@ -44,14 +44,14 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         var key = FollowedKey.Of(replica);
         lock (_gate)
         {
-            if (_all.TryGetValue(key, out var followed) && ReferenceEquals(followed.Replica, replica))
+            if (_partitions.TryGetValue(key, out var followed) && ReferenceEquals(followed.Replica, replica))
             {
-                _all.Remove(key);
-                Forget(key);
-                Go(key);
+                _partitions.Remove(key);
+                ClearPauseAndThrottle(key);
+                MarkRemovedFromSession(key);
             }
 
-            return _all.Count == 0;
+            return _partitions.Count == 0;
         }
     }
 
@@ -62,22 +62,22 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
     {
         lock (_gate)
         {
-            if (IsHere(followed))
+            if (IsStillFollowed(followed))
             {
-                Change(followed.Key);
+                MarkChanged(followed.Key);
             }
         }
     }
 
     /// <summary>Names the partition in the next request, although its position is unchanged.</summary>
-    public void Name(Replica replica)
+    public void IncludeInNextRequest(Replica replica)
     {
         var key = FollowedKey.Of(replica);
         lock (_gate)
         {
-            if (_all.ContainsKey(key) && IsFetchable(key))
+            if (_partitions.ContainsKey(key) && IsFetchable(key))
             {
-                Change(key);
+                MarkChanged(key);
                 _added.TrySetResult();
             }
         }
@@ -95,7 +95,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         lock (_gate)
         {
             followed.IsBehind = isBehind;
-            if (!IsHere(followed))
+            if (!IsStillFollowed(followed))
             {
                 return;
             }
@@ -112,11 +112,11 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
     }
 
     /// <summary>Releases all partitions that the throttle holds back. The next round may hold them back again.</summary>
-    public void Release()
+    public void ReleaseThrottled()
     {
         lock (_gate)
         {
-            ReleaseMemory();
+            ResumeHeldBackPartitions();
             _added.TrySetResult();
         }
     }
@@ -126,23 +126,23 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
     {
         lock (_gate)
         {
-            if (IsHere(followed))
+            if (IsStillFollowed(followed))
             {
                 _paused.Add(followed.Key);
-                _due.Enqueue(followed, followed.DueAt);
-                Go(followed.Key);
+                _pauseDeadlines.Enqueue(followed, followed.DueAt);
+                MarkRemovedFromSession(followed.Key);
             }
         }
     }
 
-    /// <summary>Ends the pause of a partition that <see cref="Next"/> left out until its log is flushed.</summary>
-    public void Flushed(FollowedPartition followed)
+    /// <summary>Ends the pause of a partition that <see cref="PrepareNextRound"/> left out until its log is flushed.</summary>
+    public void ResumeAfterFlush(FollowedPartition followed)
     {
         lock (_gate)
         {
-            if (IsHere(followed) && _paused.Remove(followed.Key))
+            if (IsStillFollowed(followed) && _paused.Remove(followed.Key))
             {
-                Change(followed.Key);
+                MarkChanged(followed.Key);
                 _added.TrySetResult();
             }
         }
@@ -150,7 +150,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
 
     /// <summary>Collects the content of the next request.</summary>
     /// <param name="all">Whether the request must name all partitions.</param>
-    public FetcherRound Next(bool all)
+    public FetcherRound PrepareNextRound(bool all)
     {
         lock (_gate)
         {
@@ -159,22 +159,22 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
                 _added = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             }
 
-            var untilDue = Resume();
-            var untilAllowed = Throttle();
+            var untilDue = ResumeDuePartitions();
+            var untilAllowed = ApplyThrottle();
             var untilNext = untilDue < untilAllowed ? untilDue : untilAllowed;
-            IEnumerable<FollowedKey> candidates = all ? _all.Keys : _changed;
+            IEnumerable<FollowedKey> candidates = all ? _partitions.Keys : _changed;
             var unflushed = PauseUnflushed(candidates);
-            if (_all.Count == _paused.Count + _heldBack.Count)
+            if (_partitions.Count == _paused.Count + _heldBack.Count)
             {
                 // No request is sent, so the changes are kept for a later one.
                 return new FetcherRound([], [], IsIdle: true, _added.Task, untilNext, unflushed);
             }
 
-            var requestedKeys = all ? _all.Keys.Where(IsFetchable) : _changed;
-            var requested = requestedKeys.Select(key => _all[key]);
-            var round = new FetcherRound([.. requested], [.. _gone], IsIdle: false, _added.Task, untilNext, unflushed);
+            var requestedKeys = all ? _partitions.Keys.Where(IsFetchable) : _changed;
+            var requested = requestedKeys.Select(key => _partitions[key]);
+            var round = new FetcherRound([.. requested], [.. _removedFromSession], IsIdle: false, _added.Task, untilNext, unflushed);
             _changed.Clear();
-            _gone.Clear();
+            _removedFromSession.Clear();
             return round;
         }
     }
@@ -183,25 +183,25 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
     private IReadOnlyList<FollowedPartition> PauseUnflushed(IEnumerable<FollowedKey> candidates)
     {
         var unflushed = candidates
-            .Where(key => _all[key].Replica.Log.MustFlush && IsFetchable(key))
-            .Select(key => _all[key])
+            .Where(key => _partitions[key].Replica.Log.MustFlush && IsFetchable(key))
+            .Select(key => _partitions[key])
             .ToList();
         foreach (var followed in unflushed)
         {
             followed.DueAt = FollowedPartition.WhenFlushed;
             _paused.Add(followed.Key);
-            Go(followed.Key);
+            MarkRemovedFromSession(followed.Key);
         }
 
         return unflushed;
     }
 
     /// <returns>The time until the next paused partition is due; <c>TimeSpan.MaxValue</c> if none is paused.</returns>
-    private TimeSpan Resume()
+    private TimeSpan ResumeDuePartitions()
     {
-        while (_due.TryPeek(out var followed, out var dueAt))
+        while (_pauseDeadlines.TryPeek(out var followed, out var dueAt))
         {
-            if (IsHere(followed) && followed.DueAt == dueAt && _paused.Contains(followed.Key))
+            if (IsStillFollowed(followed) && followed.DueAt == dueAt && _paused.Contains(followed.Key))
             {
                 var now = time.GetTimestamp();
                 if (dueAt > now)
@@ -210,10 +210,10 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
                 }
 
                 _paused.Remove(followed.Key);
-                Change(followed.Key);
+                MarkChanged(followed.Key);
             }
 
-            _due.Dequeue();
+            _pauseDeadlines.Dequeue();
         }
 
         return TimeSpan.MaxValue;
@@ -221,7 +221,7 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
 
     /// <summary>Holds back all throttled partitions that are behind while the quota is exceeded, and releases them otherwise.</summary>
     /// <returns>The time until they may be fetched again; <c>TimeSpan.MaxValue</c> if none is held back.</returns>
-    private TimeSpan Throttle()
+    private TimeSpan ApplyThrottle()
     {
         if (_behind.Count + _heldBack.Count == 0)
         {
@@ -231,36 +231,36 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
         var pause = throttle.Quota.Pause;
         if (pause == TimeSpan.Zero)
         {
-            ReleaseMemory();
+            ResumeHeldBackPartitions();
             return TimeSpan.MaxValue;
         }
 
         var throttledKeys = _behind
-            .Where(key => !_paused.Contains(key) && throttle.Counts(_all[key].Replica.TopicPartition))
+            .Where(key => !_paused.Contains(key) && throttle.Counts(_partitions[key].Replica.TopicPartition))
             .ToList();
         foreach (var key in throttledKeys)
         {
             _behind.Remove(key);
             _heldBack.Add(key);
-            Go(key);
+            MarkRemovedFromSession(key);
         }
 
         return _heldBack.Count > 0 ? pause : TimeSpan.MaxValue;
     }
 
-    private void ReleaseMemory()
+    private void ResumeHeldBackPartitions()
     {
         // Least recently served first: the leader serves partitions in the order of the request, and may reach the quota before the last one.
-        foreach (var key in _heldBack.OrderBy(key => _all[key].ServedAt))
+        foreach (var key in _heldBack.OrderBy(key => _partitions[key].ServedAt))
         {
             _behind.Add(key);
-            Change(key);
+            MarkChanged(key);
         }
 
         _heldBack.Clear();
     }
 
-    private void Forget(FollowedKey key)
+    private void ClearPauseAndThrottle(FollowedKey key)
     {
         _paused.Remove(key);
         _behind.Remove(key);
@@ -269,18 +269,18 @@ internal sealed class FollowedPartitions(TimeProvider time, ReplicationThrottle 
 
     private bool IsFetchable(FollowedKey key) => !_paused.Contains(key) && !_heldBack.Contains(key);
 
-    private bool IsHere(FollowedPartition followed) => _all.TryGetValue(followed.Key, out var current) && ReferenceEquals(current, followed);
+    private bool IsStillFollowed(FollowedPartition followed) => _partitions.TryGetValue(followed.Key, out var current) && ReferenceEquals(current, followed);
 
-    private void Change(FollowedKey key)
+    private void MarkChanged(FollowedKey key)
     {
         _changed.Add(key);
-        _gone.Remove(key);
+        _removedFromSession.Remove(key);
     }
 
-    private void Go(FollowedKey key)
+    private void MarkRemovedFromSession(FollowedKey key)
     {
         _changed.Remove(key);
-        _gone.Add(key);
+        _removedFromSession.Add(key);
     }
 }
 

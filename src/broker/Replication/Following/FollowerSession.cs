@@ -44,16 +44,16 @@ internal readonly record struct SentPosition(FollowedPartition Followed, FetchPo
 /// <remarks>Not thread-safe. Belongs to one connection.</remarks>
 internal sealed class FollowerSession(int brokerId, ReplicationSettings settings)
 {
-    private readonly Dictionary<FollowedKey, SentPosition> _sent = [];
-    private int _id;
-    private int _epoch;
+    private readonly Dictionary<FollowedKey, SentPosition> _sentPositions = [];
+    private int _sessionId;
+    private int _sessionEpoch;
 
     /// <summary>The leader has no session for this follower: the next request must name all partitions.</summary>
-    public bool IsNew => _epoch == 0;
+    public bool IsNew => _sessionEpoch == 0;
 
     /// <param name="changed">The partitions whose position differs from the one last sent; all partitions in a new session.</param>
     /// <param name="gone">The partitions that are no longer fetched, whether or not the leader knows them.</param>
-    public FetchRequest Build(IReadOnlyList<FollowedPartition> changed, IReadOnlyList<FollowedKey> gone, long brokerEpoch, TimeSpan maxWait)
+    public FetchRequest BuildRequest(IReadOnlyList<FollowedPartition> changed, IReadOnlyList<FollowedKey> gone, long brokerEpoch, TimeSpan maxWait)
     {
         var request = new FetchRequest
         {
@@ -61,12 +61,12 @@ internal sealed class FollowerSession(int brokerId, ReplicationSettings settings
             MaxWaitMs = (int)maxWait.TotalMilliseconds,
             MinBytes = settings.MinBytes,
             MaxBytes = settings.MaxBytes,
-            SessionId = _id,
-            SessionEpoch = _epoch,
+            SessionId = _sessionId,
+            SessionEpoch = _sessionEpoch,
         };
         if (IsNew)
         {
-            _sent.Clear();
+            _sentPositions.Clear();
         }
 
         AddForgottenPartitions(request, gone);
@@ -79,7 +79,7 @@ internal sealed class FollowerSession(int brokerId, ReplicationSettings settings
         FetchRequest.ForgottenTopic? forgotten = null;
         foreach (var key in gone)
         {
-            if (_sent.Remove(key))
+            if (_sentPositions.Remove(key))
             {
                 if (forgotten is null || forgotten.TopicId != key.TopicId)
                 {
@@ -103,34 +103,34 @@ internal sealed class FollowerSession(int brokerId, ReplicationSettings settings
                 request.Topics.Add(topic);
             }
 
-            topic.Partitions.Add(Tell(followed));
+            topic.Partitions.Add(CreateAndTrackFetchPartition(followed));
         }
     }
 
     /// <returns>The session's error code. After an error, the next request starts a new session.</returns>
-    public ErrorCode Take(FetchResponse response)
+    public ErrorCode HandleResponse(FetchResponse response)
     {
         // A leader whose session cache is full responds with session id 0. Every request then names all partitions.
         if (response.ErrorCode != ErrorCode.None || response.SessionId == 0)
         {
-            _id = 0;
-            _epoch = 0;
+            _sessionId = 0;
+            _sessionEpoch = 0;
             return response.ErrorCode;
         }
 
-        _id = response.SessionId;
+        _sessionId = response.SessionId;
         // The epoch wraps around to 1, because 0 asks for a new session.
-        _epoch = _epoch == int.MaxValue ? 1 : _epoch + 1;
+        _sessionEpoch = _sessionEpoch == int.MaxValue ? 1 : _sessionEpoch + 1;
         return ErrorCode.None;
     }
 
     /// <summary>The position that a response for this partition belongs to; null if the partition was not requested.</summary>
-    public SentPosition? Find(FollowedKey key) => _sent.TryGetValue(key, out var sent) ? sent : null;
+    public SentPosition? FindSentPosition(FollowedKey key) => _sentPositions.TryGetValue(key, out var sent) ? sent : null;
 
-    private FetchRequest.FetchPartition Tell(FollowedPartition followed)
+    private FetchRequest.FetchPartition CreateAndTrackFetchPartition(FollowedPartition followed)
     {
         var position = followed.Position;
-        _sent[followed.Key] = new SentPosition(followed, position);
+        _sentPositions[followed.Key] = new SentPosition(followed, position);
         return new()
         {
             Partition = followed.Key.Partition,

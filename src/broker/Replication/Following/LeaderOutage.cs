@@ -6,7 +6,7 @@ public sealed class LeaderOutage(int leader, TimeProvider time)
     private const long NotBegun = long.MinValue;
 
     /// <summary>Enough to elect a controller and fence a broker. A waiting request also delays the later responses on its connection.</summary>
-    private static readonly TimeSpan MaxLength = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MaxDuration = TimeSpan.FromMilliseconds(500);
 
     private readonly TaskCompletionSource _reconnected = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _beganAt = NotBegun;
@@ -25,7 +25,7 @@ public sealed class LeaderOutage(int leader, TimeProvider time)
                 return TimeSpan.Zero;
             }
 
-            return MaxLength - time.GetElapsedTime(beganAt);
+            return MaxDuration - time.GetElapsedTime(beganAt);
         }
     }
 

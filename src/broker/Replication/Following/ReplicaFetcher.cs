@@ -20,7 +20,7 @@ internal sealed class ReplicaFetcher
     private static readonly TimeSpan MaxFlushWait = TimeSpan.FromMilliseconds(50);
 
     /// <summary>The first Fetch version that carries the follower's broker epoch.</summary>
-    private const short FirstVersion = 15;
+    private const short MinFetchVersion = 15;
 
     private const int MaxBackoffDoublings = 16;
 
@@ -29,7 +29,7 @@ internal sealed class ReplicaFetcher
     private readonly CancellationTokenSource _stopped = new();
     private volatile ILeaderConnection? _connection;
     private FollowerSession? _session;
-    private int _failures;
+    private int _consecutiveFailures;
 
     /// <summary>Begins when the connection breaks. Null until a fetch on it has succeeded: a leader that rejects all fetches is alive.</summary>
     private volatile LeaderOutage? _outage;
@@ -40,7 +40,7 @@ internal sealed class ReplicaFetcher
         _context = context;
         _partitions = new FollowedPartitions(context.Time, context.Throttle);
         _ = SupervisedLoop.Restarts((error, _) => ReplicationEvents.LeaderLost(context.Logger, leader, error.Message))
-            .Start(RunAsync, _stopped.Token);
+            .Start(RunFetchLoopAsync, _stopped.Token);
     }
 
     public int Leader { get; }
@@ -56,14 +56,14 @@ internal sealed class ReplicaFetcher
 
     public void ReportLogStart(Replica replica)
     {
-        _partitions.Name(replica);
+        _partitions.IncludeInNextRequest(replica);
         _connection?.WakeUp();
     }
 
     /// <summary>The throttle's settings have changed: checks again which partitions are held back.</summary>
     public void ThrottleChanged()
     {
-        _partitions.Release();
+        _partitions.ReleaseThrottled();
         _connection?.WakeUp();
     }
 
@@ -82,13 +82,13 @@ internal sealed class ReplicaFetcher
 
     public void Stop() => _stopped.Cancel();
 
-    private async Task RunAsync()
+    private async Task RunFetchLoopAsync()
     {
         while (!_stopped.IsCancellationRequested)
         {
             try
             {
-                await FetchWhatIsDueAsync().ConfigureAwait(false);
+                await FetchNextRoundAsync().ConfigureAwait(false);
             }
             catch (OperationCanceledException) when (_stopped.IsCancellationRequested)
             {
@@ -97,16 +97,16 @@ internal sealed class ReplicaFetcher
             catch (Exception e)
             {
                 // After any failure, the next round starts with a new connection.
-                await AfterFailureAsync(e).ConfigureAwait(false);
+                await DisconnectAndBackOffAsync(e).ConfigureAwait(false);
             }
         }
 
         await DisconnectAsync().ConfigureAwait(false);
     }
 
-    private async Task FetchWhatIsDueAsync()
+    private async Task FetchNextRoundAsync()
     {
-        var round = _partitions.Next(all: _connection is null || _session!.IsNew);
+        var round = _partitions.PrepareNextRound(all: _connection is null || _session!.IsNew);
         foreach (var followed in round.Unflushed)
         {
             _ = ResumeWhenFlushedAsync(followed);
@@ -114,15 +114,15 @@ internal sealed class ReplicaFetcher
 
         if (round.IsIdle)
         {
-            await WaitAsync(round.Added, round.UntilNext).ConfigureAwait(false);
+            await WaitWhileIdleAsync(round.Added, round.UntilNext).ConfigureAwait(false);
             return;
         }
 
-        var connection = _connection ?? await ConnectAsync().ConfigureAwait(false);
+        var connection = _connection ?? await ConnectToLeaderAsync().ConfigureAwait(false);
         var brokerEpoch = _context.Broker(_context.BrokerId)?.Epoch ?? throw new IOException("This broker is not registered yet.");
         // Limit the wait, so that a partition whose pause ends does not have to wait for a long poll.
         var maxWait = round.UntilNext < _context.Settings.MaxWait ? round.UntilNext : _context.Settings.MaxWait;
-        var request = _session!.Build(round.Changed, round.Gone, brokerEpoch, maxWait);
+        var request = _session!.BuildRequest(round.Changed, round.Gone, brokerEpoch, maxWait);
         var pendingResponse = connection.RequestAsync<FetchResponse>(ApiKey.Fetch, request, _context.Settings.SocketTimeout, _stopped.Token);
         if (round.Added.IsCompleted)
         {
@@ -131,7 +131,7 @@ internal sealed class ReplicaFetcher
         }
 
         var response = await pendingResponse.ConfigureAwait(false);
-        var error = _session.Take(response);
+        var error = _session.HandleResponse(response);
         if (IsFetchSessionError(error))
         {
             // The next round starts a new session.
@@ -144,8 +144,8 @@ internal sealed class ReplicaFetcher
         }
 
         _outage ??= new LeaderOutage(Leader, _context.Time);
-        await TakeAsync(response, connection).ConfigureAwait(false);
-        _failures = 0;
+        await ProcessFetchResponseAsync(response, connection).ConfigureAwait(false);
+        _consecutiveFailures = 0;
     }
 
     private static bool IsFetchSessionError(ErrorCode error) =>
@@ -165,11 +165,11 @@ internal sealed class ReplicaFetcher
             await Task.Delay(_context.Settings.BackOff, _context.Time, _stopped.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        _partitions.Flushed(followed);
+        _partitions.ResumeAfterFlush(followed);
         _connection?.WakeUp();
     }
 
-    private async Task WaitAsync(Task changed, TimeSpan timeout)
+    private async Task WaitWhileIdleAsync(Task changed, TimeSpan timeout)
     {
         try
         {
@@ -190,15 +190,15 @@ internal sealed class ReplicaFetcher
         }
     }
 
-    private async Task<ILeaderConnection> ConnectAsync()
+    private async Task<ILeaderConnection> ConnectToLeaderAsync()
     {
         var endPoint = _context.Broker(Leader)?.EndPoint(_context.Settings.ListenerName)
             ?? throw new IOException($"Broker {Leader} is not registered with a listener {_context.Settings.ListenerName}.");
         _connection = await _context.Connector.ConnectAsync(Leader, endPoint, _context.Settings.SocketTimeout, _stopped.Token).ConfigureAwait(false);
-        if (_connection.VersionOf(ApiKey.Fetch) < FirstVersion)
+        if (_connection.VersionOf(ApiKey.Fetch) < MinFetchVersion)
         {
             throw new InvalidDataException(
-                $"The leader serves Fetch up to version {_connection.VersionOf(ApiKey.Fetch)}, and followers speak {FirstVersion} or later.");
+                $"The leader serves Fetch up to version {_connection.VersionOf(ApiKey.Fetch)}, and followers speak {MinFetchVersion} or later.");
         }
 
         _outage?.End();
@@ -207,17 +207,17 @@ internal sealed class ReplicaFetcher
         return _connection;
     }
 
-    private async Task AfterFailureAsync(Exception e)
+    private async Task DisconnectAndBackOffAsync(Exception e)
     {
         _outage?.Begin();
-        if (_failures == 0)
+        if (_consecutiveFailures == 0)
         {
             ReplicationEvents.LeaderLost(_context.Logger, Leader, e.Message);
         }
 
         await DisconnectAsync().ConfigureAwait(false);
-        _failures++;
-        var backoff = Pause(_failures);
+        _consecutiveFailures++;
+        var backoff = ComputeBackoff(_consecutiveFailures);
         await Task.Delay(backoff, _context.Time, _stopped.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
@@ -230,13 +230,13 @@ internal sealed class ReplicaFetcher
         }
     }
 
-    private TimeSpan Pause(int failures)
+    private TimeSpan ComputeBackoff(int failures)
     {
         var pause = MinBackoff * Math.Pow(2, Math.Min(failures - 1, MaxBackoffDoublings));
         return pause < _context.Settings.BackOff ? pause : _context.Settings.BackOff;
     }
 
-    private async Task TakeAsync(FetchResponse response, ILeaderConnection connection)
+    private async Task ProcessFetchResponseAsync(FetchResponse response, ILeaderConnection connection)
     {
         var pendingReplies = new List<(FollowedPartition Followed, long HighWatermark, Task<FollowResult> Reply)>();
         var outOfRange = new List<SentPosition>();
@@ -244,7 +244,7 @@ internal sealed class ReplicaFetcher
         {
             foreach (var data in topic.Partitions)
             {
-                if (_session!.Find(new FollowedKey(topic.TopicId, data.PartitionIndex)) is not { } sent)
+                if (_session!.FindSentPosition(new FollowedKey(topic.TopicId, data.PartitionIndex)) is not { } sent)
                 {
                     continue;
                 }
@@ -255,12 +255,12 @@ internal sealed class ReplicaFetcher
                 }
                 else if (data.ErrorCode != ErrorCode.None)
                 {
-                    Defer(sent.Followed, data.ErrorCode, null);
+                    PauseAfterError(sent.Followed, data.ErrorCode, null);
                 }
                 else
                 {
-                    Count(sent.Followed, data.Records.Length);
-                    pendingReplies.Add((sent.Followed, data.HighWatermark, Deliver(sent, data)));
+                    RecordFetchedBytes(sent.Followed, data.Records.Length);
+                    pendingReplies.Add((sent.Followed, data.HighWatermark, SendToReplica(sent, data)));
                 }
             }
         }
@@ -268,7 +268,7 @@ internal sealed class ReplicaFetcher
         List<Task>? flushes = null;
         foreach (var (followed, highWatermark, reply) in pendingReplies)
         {
-            var flush = await ContinueFetchingAsync(followed, reply).ConfigureAwait(false);
+            var flush = await ApplyReplicaReplyAsync(followed, reply).ConfigureAwait(false);
             if (flush is not null)
             {
                 flushes ??= [];
@@ -285,11 +285,11 @@ internal sealed class ReplicaFetcher
 
         foreach (var sent in outOfRange)
         {
-            await FindStartAsync(sent, connection).ConfigureAwait(false);
+            await HandleOffsetOutOfRangeAsync(sent, connection).ConfigureAwait(false);
         }
     }
 
-    private void Count(FollowedPartition followed, int bytes)
+    private void RecordFetchedBytes(FollowedPartition followed, int bytes)
     {
         if (bytes > 0)
         {
@@ -299,7 +299,7 @@ internal sealed class ReplicaFetcher
     }
 
     /// <summary>Hands the response to the replica's actor, the only one that writes its log.</summary>
-    private static Task<FollowResult> Deliver(SentPosition sent, FetchResponse.PartitionData data)
+    private static Task<FollowResult> SendToReplica(SentPosition sent, FetchResponse.PartitionData data)
     {
         // Continuations run synchronously, so the actor's thread sends the next fetch itself. Waking another thread would cost more than the fetch.
         var reply = new TaskCompletionSource<FollowResult>();
@@ -333,7 +333,7 @@ internal sealed class ReplicaFetcher
     }
 
     /// <summary>After OFFSET_OUT_OF_RANGE, asks the leader for its log start offset, which decides whether this log must start again.</summary>
-    private async Task FindStartAsync(SentPosition sent, ILeaderConnection connection)
+    private async Task HandleOffsetOutOfRangeAsync(SentPosition sent, ILeaderConnection connection)
     {
         const long earliest = -2;
         var followed = sent.Followed;
@@ -361,17 +361,17 @@ internal sealed class ReplicaFetcher
 
         if (result.ErrorCode != ErrorCode.None)
         {
-            Defer(followed, result.ErrorCode, null);
+            PauseAfterError(followed, result.ErrorCode, null);
             return;
         }
 
         var reply = new TaskCompletionSource<FollowResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         followed.Replica.Actor.Tell(new ReplicaActor.StartOver(position, result.Offset, reply), ActorRefs.NoSender);
-        await ContinueFetchingAsync(followed, reply.Task).ConfigureAwait(false);
+        await ApplyReplicaReplyAsync(followed, reply.Task).ConfigureAwait(false);
     }
 
     /// <returns><see cref="FollowResult.Flushed"/>.</returns>
-    private async ValueTask<Task?> ContinueFetchingAsync(FollowedPartition followed, Task<FollowResult> reply)
+    private async ValueTask<Task?> ApplyReplicaReplyAsync(FollowedPartition followed, Task<FollowResult> reply)
     {
         if (!reply.IsCompleted)
         {
@@ -386,7 +386,7 @@ internal sealed class ReplicaFetcher
         var result = await reply.ConfigureAwait(false);
         if (result.Error != ErrorCode.None)
         {
-            Defer(followed, result.Error, result.Message);
+            PauseAfterError(followed, result.Error, result.Message);
             return null;
         }
 
@@ -401,10 +401,10 @@ internal sealed class ReplicaFetcher
         return result.Flushed;
     }
 
-    private void Defer(FollowedPartition followed, ErrorCode error, string? message)
+    private void PauseAfterError(FollowedPartition followed, ErrorCode error, string? message)
     {
         followed.Failures++;
-        var pause = IsStaleMetadataError(error) ? Pause(followed.Failures) : _context.Settings.BackOff;
+        var pause = IsStaleMetadataError(error) ? ComputeBackoff(followed.Failures) : _context.Settings.BackOff;
         followed.DueAt = _context.Time.GetTimestamp() + (long)(pause.TotalSeconds * _context.Time.TimestampFrequency);
         _partitions.Pause(followed);
         ReplicationEvents.FetchFailed(

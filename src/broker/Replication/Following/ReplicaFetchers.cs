@@ -15,7 +15,7 @@ internal sealed class ReplicaFetchers(FetcherContext context) : IDisposable
 {
     private readonly Lock _gate = new();
     private readonly Dictionary<int, ReplicaFetcher> _byLeader = [];
-    private readonly Dictionary<Replica, ReplicaFetcher> _following = [];
+    private readonly Dictionary<Replica, ReplicaFetcher> _byReplica = [];
 
     /// <summary>The outages of stopped fetchers. A failover stops a fetcher, and may be over before clients ask for the new leader.</summary>
     private readonly List<LeaderOutage> _outages = [];
@@ -27,7 +27,7 @@ internal sealed class ReplicaFetchers(FetcherContext context) : IDisposable
     {
         lock (_gate)
         {
-            Remove(replica);
+            RemoveFromFetcher(replica);
             if (_disposed)
             {
                 return;
@@ -39,7 +39,7 @@ internal sealed class ReplicaFetchers(FetcherContext context) : IDisposable
                 _byLeader.Add(leader, fetcher);
             }
 
-            _following.Add(replica, fetcher);
+            _byReplica.Add(replica, fetcher);
             fetcher.Add(replica, position, isInSync);
         }
     }
@@ -48,7 +48,7 @@ internal sealed class ReplicaFetchers(FetcherContext context) : IDisposable
     {
         lock (_gate)
         {
-            Remove(replica);
+            RemoveFromFetcher(replica);
         }
     }
 
@@ -57,7 +57,7 @@ internal sealed class ReplicaFetchers(FetcherContext context) : IDisposable
     {
         lock (_gate)
         {
-            if (_following.TryGetValue(replica, out var fetcher))
+            if (_byReplica.TryGetValue(replica, out var fetcher))
             {
                 fetcher.ReportLogStart(replica);
             }
@@ -97,13 +97,13 @@ internal sealed class ReplicaFetchers(FetcherContext context) : IDisposable
             }
 
             _byLeader.Clear();
-            _following.Clear();
+            _byReplica.Clear();
         }
     }
 
-    private void Remove(Replica replica)
+    private void RemoveFromFetcher(Replica replica)
     {
-        if (!_following.Remove(replica, out var fetcher))
+        if (!_byReplica.Remove(replica, out var fetcher))
         {
             return;
         }

@@ -44,42 +44,42 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
         private bool _hasConnected;
 
         // Null where bytes go straight to the socket.
-        private Stream? _secured;
-        private long? _logInAgainAt;
+        private Stream? _secureStream;
+        private long? _reauthenticateAt;
         private BrokerVersions? _versions;
-        private readonly Timer _limit;
+        private readonly Timer _timeoutTimer;
 
         // The response frame with its length prefix, as on the wire.
-        private byte[] _response = new byte[64 * 1024];
+        private byte[] _responseBuffer = new byte[64 * 1024];
 
         // The part of that buffer that belongs to later responses.
         private Memory<byte> _readAhead;
         private readonly Lock _gate = new();
         private int _correlationId;
-        private volatile bool _isLate;
-        private Task _sending = Task.CompletedTask;
+        private volatile bool _hasTimedOut;
+        private Task _lastSend = Task.CompletedTask;
         private bool _mayWake;
 
         public TcpLeaderConnection(string clientId, ClientSecurity? security)
         {
             _clientId = clientId;
             _security = security;
-            _limit = new Timer(
-                static connection => ((TcpLeaderConnection)connection!).GiveUp(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            _timeoutTimer = new Timer(
+                static connection => ((TcpLeaderConnection)connection!).CloseOnTimeout(), this, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         }
 
         public bool IsClosed => BrokerSockets.IsClosed(_socket);
 
         public async Task OpenAsync(BrokerEndPoint endPoint, TimeSpan timeout, FailureTimeouts timeouts, CancellationToken cancellation)
         {
-            await WithinAsync(timeout, cancellation, async () =>
+            await RunWithTimeoutAsync(timeout, cancellation, async () =>
             {
                 await BrokerSockets.ConnectAsync(_socket, endPoint.Host, endPoint.Port, timeouts, cancellation).ConfigureAwait(false);
                 _hasConnected = true;
                 if (_security is not null)
                 {
                     var stream = new NetworkStream(_socket);
-                    _secured = await _security.SecureAsync(stream, endPoint.Host, cancellation).ConfigureAwait(false);
+                    _secureStream = await _security.SecureAsync(stream, endPoint.Host, cancellation).ConfigureAwait(false);
                 }
             }).ConfigureAwait(false);
             var request = new ApiVersionsRequest
@@ -94,7 +94,7 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             }
 
             _versions = new BrokerVersions(response.ApiKeys);
-            await LogInAsync(timeout, cancellation).ConfigureAwait(false);
+            await AuthenticateAsync(timeout, cancellation).ConfigureAwait(false);
         }
 
         public short VersionOf(ApiKey key)
@@ -115,23 +115,23 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
         public async Task<TResponse> RequestAsync<TResponse>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where TResponse : IResponseMessage
         {
-            await LogInIfDueAsync(timeout, cancellation).ConfigureAwait(false);
+            await ReauthenticateIfDueAsync(timeout, cancellation).ConfigureAwait(false);
             var version = VersionOf(key);
             var correlationId = ++_correlationId;
             var length = 0;
-            await WithinAsync(timeout, cancellation, async () =>
+            await RunWithTimeoutAsync(timeout, cancellation, async () =>
             {
-                await SendNextAsync(key, version, correlationId, request, mayWake: key == ApiKey.Fetch).ConfigureAwait(false);
-                length = await ReceiveAsync(isLast: true).ConfigureAwait(false);
+                await EnqueueSendAsync(key, version, correlationId, request, mayWake: key == ApiKey.Fetch).ConfigureAwait(false);
+                length = await ReceiveFrameAsync(isLast: true).ConfigureAwait(false);
             }).ConfigureAwait(false);
-            return Frames.Decode<TResponse>(key, version, correlationId, _response.AsMemory(sizeof(int), length));
+            return Frames.Decode<TResponse>(key, version, correlationId, _responseBuffer.AsMemory(sizeof(int), length));
         }
 
         public async Task<List<TResponse>> RequestAllAsync<TResponse>(
             ApiKey key, IReadOnlyList<IRequestMessage> requests, TimeSpan timeout, CancellationToken cancellation)
             where TResponse : IResponseMessage
         {
-            await LogInIfDueAsync(timeout, cancellation).ConfigureAwait(false);
+            await ReauthenticateIfDueAsync(timeout, cancellation).ConfigureAwait(false);
             var version = VersionOf(key);
             var firstId = _correlationId + 1;
             var frames = new ArrayBufferWriter<byte>();
@@ -148,14 +148,14 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             }
 
             var responses = new List<TResponse>(requests.Count);
-            await WithinAsync(timeout, cancellation, async () =>
+            await RunWithTimeoutAsync(timeout, cancellation, async () =>
             {
-                await _sending.ConfigureAwait(false);
-                await WriteAsync(frames.WrittenMemory).ConfigureAwait(false);
+                await _lastSend.ConfigureAwait(false);
+                await WriteBytesAsync(frames.WrittenMemory).ConfigureAwait(false);
                 for (var index = 0; index < requests.Count; index++)
                 {
-                    var length = await ReceiveAsync(isLast: index == requests.Count - 1).ConfigureAwait(false);
-                    responses.Add(Frames.Decode<TResponse>(key, version, firstId + index, _response.AsSpan(sizeof(int), length).ToArray()));
+                    var length = await ReceiveFrameAsync(isLast: index == requests.Count - 1).ConfigureAwait(false);
+                    responses.Add(Frames.Decode<TResponse>(key, version, firstId + index, _responseBuffer.AsSpan(sizeof(int), length).ToArray()));
                 }
             }).ConfigureAwait(false);
             return responses;
@@ -172,32 +172,32 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             {
                 if (_mayWake && _versions is not null && _versions.TryFind(ApiKey.Produce, out var version))
                 {
-                    _ = SendNextAsync(ApiKey.Produce, version, 0, new ProduceRequest { Acks = 0 }, mayWake: false);
+                    _ = EnqueueSendAsync(ApiKey.Produce, version, 0, new ProduceRequest { Acks = 0 }, mayWake: false);
                 }
             }
         }
 
         public ValueTask DisposeAsync()
         {
-            _limit.Dispose();
-            _secured?.Dispose();
+            _timeoutTimer.Dispose();
+            _secureStream?.Dispose();
             _socket.Dispose();
             return ValueTask.CompletedTask;
         }
 
-        private Task LogInIfDueAsync(TimeSpan timeout, CancellationToken cancellation)
+        private Task ReauthenticateIfDueAsync(TimeSpan timeout, CancellationToken cancellation)
         {
-            if (_logInAgainAt is { } dueAt && Environment.TickCount64 >= dueAt)
+            if (_reauthenticateAt is { } dueAt && Environment.TickCount64 >= dueAt)
             {
-                return LogInAsync(timeout, cancellation);
+                return AuthenticateAsync(timeout, cancellation);
             }
 
             return Task.CompletedTask;
         }
 
-        private async Task LogInAsync(TimeSpan timeout, CancellationToken cancellation)
+        private async Task AuthenticateAsync(TimeSpan timeout, CancellationToken cancellation)
         {
-            _logInAgainAt = null;
+            _reauthenticateAt = null;
             if (_security is not { LogsIn: true })
             {
                 return;
@@ -208,7 +208,7 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
                 .ConfigureAwait(false);
             if (sessionLifetime is { } lifetime)
             {
-                _logInAgainAt = Environment.TickCount64 + (long)lifetime.TotalMilliseconds;
+                _reauthenticateAt = Environment.TickCount64 + (long)lifetime.TotalMilliseconds;
             }
         }
 
@@ -216,11 +216,11 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
         /// Ends a step that times out or is cancelled by closing the socket, which cannot be used afterwards anyway. Setting and stopping one timer
         /// costs far less than a cancellation token for each read and write.
         /// </summary>
-        private async ValueTask WithinAsync(TimeSpan timeout, CancellationToken cancellation, Func<Task> step)
+        private async ValueTask RunWithTimeoutAsync(TimeSpan timeout, CancellationToken cancellation, Func<Task> step)
         {
             cancellation.ThrowIfCancellationRequested();
             using var registration = cancellation.UnsafeRegister(static connection => ((TcpLeaderConnection)connection!)._socket.Dispose(), this);
-            _limit.Change(timeout, Timeout.InfiniteTimeSpan);
+            _timeoutTimer.Change(timeout, Timeout.InfiniteTimeSpan);
             try
             {
                 await step().ConfigureAwait(false);
@@ -228,7 +228,7 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             catch (Exception e) when (IsSocketFailure(e, cancellation))
             {
                 cancellation.ThrowIfCancellationRequested();
-                if (_isLate && _hasConnected)
+                if (_hasTimedOut && _hasConnected)
                 {
                     throw new TimeoutException("The leader did not respond in time.");
                 }
@@ -237,45 +237,45 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
             }
             finally
             {
-                _limit.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+                _timeoutTimer.Change(Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
             }
         }
 
         private bool IsSocketFailure(Exception error, CancellationToken cancellation) => error switch
         {
             SocketException or ObjectDisposedException => true,
-            IOException => _isLate || cancellation.IsCancellationRequested,
+            IOException => _hasTimedOut || cancellation.IsCancellationRequested,
             _ => false,
         };
 
-        private void GiveUp()
+        private void CloseOnTimeout()
         {
-            _isLate = true;
+            _hasTimedOut = true;
             _socket.Dispose();
         }
 
-        private Task SendNextAsync(ApiKey key, short version, int correlationId, IRequestMessage request, bool mayWake)
+        private Task EnqueueSendAsync(ApiKey key, short version, int correlationId, IRequestMessage request, bool mayWake)
         {
             lock (_gate)
             {
                 _mayWake = mayWake;
-                _sending = SendAsync(_sending, key, version, correlationId, request);
-                return _sending;
+                _lastSend = SendAfterPreviousAsync(_lastSend, key, version, correlationId, request);
+                return _lastSend;
             }
         }
 
-        private async Task SendAsync(Task previousSend, ApiKey key, short version, int correlationId, IRequestMessage request)
+        private async Task SendAfterPreviousAsync(Task previousSend, ApiKey key, short version, int correlationId, IRequestMessage request)
         {
             await previousSend.ConfigureAwait(false);
             using var frame = Frames.Encode(key, version, correlationId, _clientId, request);
-            await WriteAsync(frame.Written).ConfigureAwait(false);
+            await WriteBytesAsync(frame.Written).ConfigureAwait(false);
         }
 
-        private async ValueTask WriteAsync(ReadOnlyMemory<byte> bytes)
+        private async ValueTask WriteBytesAsync(ReadOnlyMemory<byte> bytes)
         {
-            if (_secured is not null)
+            if (_secureStream is not null)
             {
-                await _secured.WriteAsync(bytes).ConfigureAwait(false);
+                await _secureStream.WriteAsync(bytes).ConfigureAwait(false);
                 return;
             }
 
@@ -287,27 +287,27 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
         }
 
         /// <returns>The length of the response, which follows the length prefix in the buffer.</returns>
-        private async Task<int> ReceiveAsync(bool isLast)
+        private async Task<int> ReceiveFrameAsync(bool isLast)
         {
             var bytesRead = _readAhead.Length;
-            _readAhead.CopyTo(_response);
-            var frameSize = FrameSize(bytesRead);
+            _readAhead.CopyTo(_responseBuffer);
+            var frameSize = GetKnownFrameSize(bytesRead);
             while (bytesRead < frameSize)
             {
                 // Grow the buffer with the bytes received, not with the announced length, because the peer at that address cannot be trusted.
-                if (bytesRead == _response.Length)
+                if (bytesRead == _responseBuffer.Length)
                 {
-                    Array.Resize(ref _response, (int)Math.Min(frameSize, 2L * _response.Length));
+                    Array.Resize(ref _responseBuffer, (int)Math.Min(frameSize, 2L * _responseBuffer.Length));
                 }
 
-                var received = await ReadBytesAsync(_response.AsMemory(bytesRead)).ConfigureAwait(false);
+                var received = await ReadBytesAsync(_responseBuffer.AsMemory(bytesRead)).ConfigureAwait(false);
                 if (received == 0)
                 {
                     throw new IOException("The leader closed the connection.");
                 }
 
                 bytesRead += received;
-                frameSize = FrameSize(bytesRead);
+                frameSize = GetKnownFrameSize(bytesRead);
             }
 
             if (isLast && bytesRead > frameSize)
@@ -315,29 +315,29 @@ public sealed class TcpLeaderConnector(int brokerId, ClientSecurity? security = 
                 throw new InvalidDataException("The leader sent more bytes than its response has.");
             }
 
-            _readAhead = _response.AsMemory(frameSize..bytesRead);
+            _readAhead = _responseBuffer.AsMemory(frameSize..bytesRead);
             return frameSize - sizeof(int);
         }
 
         private ValueTask<int> ReadBytesAsync(Memory<byte> destination)
         {
-            if (_secured is not null)
+            if (_secureStream is not null)
             {
-                return _secured.ReadAsync(destination);
+                return _secureStream.ReadAsync(destination);
             }
 
             return _socket.ReceiveAsync(destination, SocketFlags.None);
         }
 
         /// <summary>The size of the frame in the buffer, as far as the bytes that were read tell.</summary>
-        private int FrameSize(int bytesRead)
+        private int GetKnownFrameSize(int bytesRead)
         {
             if (bytesRead < sizeof(int))
             {
                 return sizeof(int);
             }
 
-            var length = BinaryPrimitives.ReadInt32BigEndian(_response);
+            var length = BinaryPrimitives.ReadInt32BigEndian(_responseBuffer);
             if (length is < 0 or > Frames.MaxBytes)
             {
                 throw new InvalidDataException($"The leader announces a response of {length} bytes.");

@@ -40,7 +40,7 @@ internal sealed class FollowerLiveness(TimeProvider time, TimeSpan silentAfter)
     /// Called when this broker becomes leader of a partition. Gives the follower time to start fetching, because it may not have
     /// followed this broker before.
     /// </summary>
-    public void Expect(int brokerId)
+    public void StartGracePeriod(int brokerId)
     {
         if (!_lastContact.ContainsKey(brokerId) || IsSilent(brokerId))
         {

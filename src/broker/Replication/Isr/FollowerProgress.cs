@@ -37,7 +37,7 @@ internal sealed class FollowerProgress
     /// <summary>The broker epoch of the incarnation that fetched last.</summary>
     public long BrokerEpoch { get; private set; } = Unknown;
 
-    public void Fetched(long brokerEpoch, long fetchOffset, long leaderEndOffset, long nowMs)
+    public void RecordFetch(long brokerEpoch, long fetchOffset, long leaderEndOffset, long nowMs)
     {
         // While records keep arriving, a follower may never fetch at the very end. It is enough to reach the leader's end of the previous fetch.
         if (fetchOffset >= leaderEndOffset)
@@ -59,7 +59,7 @@ internal sealed class FollowerProgress
     /// The controller has removed the follower from the ISR, perhaps because its disk is short of space. Until the follower fetches again, the leader
     /// neither waits for it nor adds it back.
     /// </summary>
-    public void Left()
+    public void OnRemovedFromIsr()
     {
         LastCaughtUpMs = NeverMs;
         _lastFetchMs = NeverMs;

@@ -23,21 +23,21 @@ internal sealed class IsrProposals(
     private static readonly TimeSpan ReportInterval = TimeSpan.FromMinutes(1);
 
     private readonly TimeProvider _time = time;
-    private long? _reported;
+    private long? _lastReportedAt;
 
     /// <summary>
     /// Submits a proposal, replacing the replica's earlier one. The leader gets the response as <see cref="ReplicaActor.IsrResponded"/>.
     /// </summary>
-    public void Submit(ReplicaId id, IsrProposal proposal, IActorRef leader) => Put(id, new PendingProposal(proposal, leader));
+    public void Submit(ReplicaId id, IsrProposal proposal, IActorRef leader) => EnqueueItem(id, new PendingProposal(proposal, leader));
 
     /// <summary>Drops the proposal, because the replica no longer leads or newer metadata has decided it.</summary>
-    public void Withdraw(ReplicaId id) => Remove(id);
+    public void Withdraw(ReplicaId id) => RemovePending(id);
 
     protected override void Pending(int count, string reason)
     {
-        if (_reported is not { } last || _time.GetElapsedTime(last) >= ReportInterval)
+        if (_lastReportedAt is not { } last || _time.GetElapsedTime(last) >= ReportInterval)
         {
-            _reported = _time.GetTimestamp();
+            _lastReportedAt = _time.GetTimestamp();
             ReplicationEvents.IsrProposalsFailed(logger, count, reason);
         }
     }
@@ -45,11 +45,11 @@ internal sealed class IsrProposals(
     protected override async Task<bool> RequestAsync(
         IReadOnlyDictionary<ReplicaId, PendingProposal> batch, long brokerEpoch, TimeSpan timeout)
     {
-        var response = await controller.AlterAsync(Request(batch, brokerEpoch), timeout).ConfigureAwait(false);
-        return Hand(batch, response);
+        var response = await controller.AlterAsync(CreateRequest(batch, brokerEpoch), timeout).ConfigureAwait(false);
+        return DeliverResponsesToLeaders(batch, response);
     }
 
-    private AlterPartitionRequest Request(IReadOnlyDictionary<ReplicaId, PendingProposal> batch, long epoch)
+    private AlterPartitionRequest CreateRequest(IReadOnlyDictionary<ReplicaId, PendingProposal> batch, long epoch)
     {
         var request = new AlterPartitionRequest { BrokerId = brokerId, BrokerEpoch = epoch };
         foreach (var topic in batch.GroupBy(pair => pair.Key.TopicId))
@@ -74,7 +74,7 @@ internal sealed class IsrProposals(
         };
     }
 
-    private bool Hand(IReadOnlyDictionary<ReplicaId, PendingProposal> batch, AlterPartitionResponse response)
+    private bool DeliverResponsesToLeaders(IReadOnlyDictionary<ReplicaId, PendingProposal> batch, AlterPartitionResponse response)
     {
         if (response.ErrorCode != ErrorCode.None)
         {
@@ -93,7 +93,7 @@ internal sealed class IsrProposals(
                 if (partition.ErrorCode != ErrorCode.NotController && batch.TryGetValue(id, out var pending))
                 {
                     var result = new IsrResponse(partition.ErrorCode, partition.LeaderEpoch, partition.PartitionEpoch, [.. partition.Isr]);
-                    Close(id, pending);
+                    RemoveAnswered(id, pending);
                     pending.Leader.Tell(new ReplicaActor.IsrResponded(pending.Proposal, result), ActorRefs.NoSender);
                     answeredCount++;
                 }

@@ -70,7 +70,7 @@ public sealed class PartitionLeader
         }
 
         UpdateFollowers(registration);
-        Advance();
+        AdvanceHighWatermark();
     }
 
     /// <summary>Everything below it is on every in-sync replica. Never moves back.</summary>
@@ -97,9 +97,9 @@ public sealed class PartitionLeader
     public bool HasFollowers => _followers.Count > 0;
 
     /// <summary>Whether fewer replicas are in sync than <c>min.insync.replicas</c>, or than the number of replicas if that is smaller.</summary>
-    public bool IsUnderMinIsr => _isr.Length < EnoughInSync;
+    public bool IsUnderMinIsr => _isr.Length < EffectiveMinIsr;
 
-    private int EnoughInSync => Math.Min(_minInSyncReplicas, _followers.Count + 1);
+    private int EffectiveMinIsr => Math.Min(_minInSyncReplicas, _followers.Count + 1);
 
     /// <summary>The state that the replica's next actor needs if it leads in the same epoch.</summary>
     public InterruptedLeadership Interrupt() => new(LeaderEpoch, PartitionEpoch, _isr, _minInSyncReplicas, _proposal);
@@ -112,7 +112,7 @@ public sealed class PartitionLeader
     {
         _logEndOffset = logEndOffset;
         _ownOffset = ownOffset ?? logEndOffset;
-        return Advance();
+        return AdvanceHighWatermark();
     }
 
     /// <summary>A fetch from offset N means that the follower holds the same records as the leader below N.</summary>
@@ -123,8 +123,8 @@ public sealed class PartitionLeader
         _nowMs = nowMs;
         if (_followers.TryGetValue(follower, out var progress))
         {
-            progress.Fetched(brokerEpoch, fetchOffset, leaderEndOffset ?? _logEndOffset, nowMs);
-            Advance();
+            progress.RecordFetch(brokerEpoch, fetchOffset, leaderEndOffset ?? _logEndOffset, nowMs);
+            AdvanceHighWatermark();
         }
 
         return HighWatermark;
@@ -148,7 +148,7 @@ public sealed class PartitionLeader
     public long Passed(long nowMs)
     {
         _nowMs = nowMs;
-        return Advance();
+        return AdvanceHighWatermark();
     }
 
     /// <summary>Adopts a later committed state of the same leader epoch. The followers' progress is kept.</summary>
@@ -168,7 +168,7 @@ public sealed class PartitionLeader
             {
                 if (_isr.Contains(replica) && !registration.Isr.Contains(replica))
                 {
-                    progress.Left();
+                    progress.OnRemovedFromIsr();
                 }
             }
 
@@ -180,7 +180,7 @@ public sealed class PartitionLeader
             UpdateFollowers(registration);
         }
 
-        Advance();
+        AdvanceHighWatermark();
         return isLater;
     }
 
@@ -199,18 +199,18 @@ public sealed class PartitionLeader
             return null;
         }
 
-        var isr = InSyncNow(nowMs);
+        var isr = ComputeCurrentIsr(nowMs);
         if (isr.Count == _isr.Length && isr.All(_isr.Contains))
         {
             return null;
         }
 
-        _proposal = new IsrProposal(LeaderEpoch, PartitionEpoch, [.. isr.Select(Member)]);
-        Advance();
+        _proposal = new IsrProposal(LeaderEpoch, PartitionEpoch, [.. isr.Select(CreateIsrMember)]);
+        AdvanceHighWatermark();
         return _proposal;
     }
 
-    private List<int> InSyncNow(long nowMs)
+    private List<int> ComputeCurrentIsr(long nowMs)
     {
         var isr = new List<int>(_isr.Length + 1);
         foreach (var replica in _isr)
@@ -223,7 +223,7 @@ public sealed class PartitionLeader
 
         foreach (var (replica, progress) in _followers)
         {
-            if (!_isr.Contains(replica) && MayJoin(replica, progress))
+            if (!_isr.Contains(replica) && CanJoinIsr(replica, progress))
             {
                 isr.Add(replica);
             }
@@ -231,7 +231,7 @@ public sealed class PartitionLeader
 
         // Remove silent followers without waiting for the lag limit, but only if enough in-sync replicas remain.
         var responsiveReplicas = isr.FindAll(replica => !_brokers.IsSilent(replica));
-        return responsiveReplicas.Count >= EnoughInSync ? responsiveReplicas : isr;
+        return responsiveReplicas.Count >= EffectiveMinIsr ? responsiveReplicas : isr;
     }
 
     /// <summary>The controller has responded to a proposal.</summary>
@@ -261,12 +261,12 @@ public sealed class PartitionLeader
                 break;
         }
 
-        return Advance();
+        return AdvanceHighWatermark();
     }
 
     // A returning follower must hold all committed records and have reached the start of this leader epoch. Below that start, its fetch offset may
     // cover records that this leader does not have.
-    private bool MayJoin(int replica, FollowerProgress progress)
+    private bool CanJoinIsr(int replica, FollowerProgress progress)
     {
         var hasRequiredRecords = progress.LogEndOffset >= HighWatermark && progress.LogEndOffset >= _epochStartOffset;
         return hasRequiredRecords && progress.IsFetching(_logEndOffset, _nowMs, _maxLagMs) && IsEligible(replica, progress);
@@ -281,7 +281,7 @@ public sealed class PartitionLeader
         && broker.Epoch == progress.BrokerEpoch
         && broker.IsOnline(_registration.DirectoryOf(replica));
 
-    private IsrMember Member(int replica)
+    private IsrMember CreateIsrMember(int replica)
     {
         if (_followers.TryGetValue(replica, out var progress))
         {
@@ -314,12 +314,12 @@ public sealed class PartitionLeader
     // Records that every in-sync replica holds are committed, unless the ISR is smaller than min.insync.replicas. Then nothing new is committed,
     // so that all records that consumers have seen are on enough replicas (KIP-966). The high watermark never moves back, because consumers may
     // already have read up to it.
-    private long Advance()
+    private long AdvanceHighWatermark()
     {
         var minEndOffset = _ownOffset;
         foreach (var (replica, progress) in _followers)
         {
-            if (progress.LogEndOffset < minEndOffset && HoldsBack(replica, progress))
+            if (progress.LogEndOffset < minEndOffset && IsRequiredForCommit(replica, progress))
             {
                 minEndOffset = progress.LogEndOffset;
             }
@@ -334,7 +334,7 @@ public sealed class PartitionLeader
         return HighWatermark;
     }
 
-    private bool HoldsBack(int replica, FollowerProgress progress)
+    private bool IsRequiredForCommit(int replica, FollowerProgress progress)
     {
         if (_isr.Contains(replica) || IsInProposedIsr(replica))
         {

@@ -17,28 +17,28 @@ internal sealed record KeyCondition(KeyHash Key, KeyHash? AppendId, long Since, 
 internal sealed class KeyGuard(Replica replica)
 {
     /// <summary>The keys of the appends that share the next write, which the index cannot know yet. Null until there is one.</summary>
-    private HashSet<KeyHash>? _unwritten;
-    private bool _hasUnwrittenPlain;
+    private HashSet<KeyHash>? _unwrittenKeys;
+    private bool _hasUnwrittenUnconditionalAppend;
 
     /// <summary>Whether the append may join those that share the next write. If so, it counts as one of them until <see cref="OnWritten"/>.</summary>
     public bool TryAdd(Append append)
     {
         if (append.Condition is not { } condition)
         {
-            _hasUnwrittenPlain = true;
+            _hasUnwrittenUnconditionalAppend = true;
             return true;
         }
 
-        _unwritten ??= [];
-        if (_hasUnwrittenPlain || ConflictsWith(condition, _unwritten) || !Holds(append))
+        _unwrittenKeys ??= [];
+        if (_hasUnwrittenUnconditionalAppend || ConflictsWith(condition, _unwrittenKeys) || !IsConditionMet(append))
         {
             return false;
         }
 
-        _unwritten.Add(condition.Key);
+        _unwrittenKeys.Add(condition.Key);
         if (condition.AppendId is { } appendId)
         {
-            _unwritten.Add(appendId);
+            _unwrittenKeys.Add(appendId);
         }
 
         return true;
@@ -56,12 +56,12 @@ internal sealed class KeyGuard(Replica replica)
 
     public void OnWritten()
     {
-        _unwritten?.Clear();
-        _hasUnwrittenPlain = false;
+        _unwrittenKeys?.Clear();
+        _hasUnwrittenUnconditionalAppend = false;
     }
 
     /// <summary>Whether the append's condition, if any, holds for the log as it is.</summary>
-    public bool Holds(Append append)
+    public bool IsConditionMet(Append append)
     {
         if (append.Condition is not { } condition)
         {

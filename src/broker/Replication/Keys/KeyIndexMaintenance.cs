@@ -19,10 +19,10 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
     private static readonly TimeSpan MergeBackoff = TimeSpan.FromMinutes(1);
 
     private readonly ConcurrentDictionary<Replica, Work> _replicas = new();
-    private readonly DiskThreads _advancing = new("key-index", max: 2);
+    private readonly DiskThreads _advanceThreads = new("key-index", max: 2);
 
     /// <summary>Separate from the other threads: a merge can take many seconds, and flushes must not wait for it.</summary>
-    private readonly DiskThreads _merging = new("key-index-merge", max: 1);
+    private readonly DiskThreads _mergeThreads = new("key-index-merge", max: 1);
     private readonly CancellationTokenSource _stopped = new();
     private readonly Lock _lock = new();
     private ITimer? _timer;
@@ -38,7 +38,7 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
                 return;
             }
 
-            _timer ??= time.CreateTimer(_ => OnTimer(), null, Interval, Interval);
+            _timer ??= time.CreateTimer(_ => MaintainAllIndexes(), null, Interval, Interval);
         }
 
         _ = AdvanceAsync(replica);
@@ -57,7 +57,7 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
         {
             if (work.Advancing.IsCompleted)
             {
-                work.Advancing = Task.Run(() => RunAsync(replica, work));
+                work.Advancing = Task.Run(() => AdvanceAndReportAsync(replica, work));
             }
 
             return work.Advancing;
@@ -78,15 +78,15 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
             _stopped.Cancel();
             _timer?.Dispose();
         }
-        _advancing.Stop();
-        _merging.Stop();
+        _advanceThreads.Stop();
+        _mergeThreads.Stop();
     }
 
     /// <returns>
     /// The first offset that the index must cover, and the first one whose entries it keeps. Null while a leader has
     /// not listed its tiered storage.
     /// </returns>
-    private static (long Start, long KeepFrom)? RangeOf(Replica replica)
+    private static (long Start, long KeepFrom)? GetIndexRange(Replica replica)
     {
         // A follower does not know where the tiered records begin, and needs their entries if it becomes the leader.
         if (replica.Log.Settings.RemoteStorageEnable && !replica.Leadership.IsLeader)
@@ -98,7 +98,7 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
         return start >= 0 ? (start, start) : null;
     }
 
-    private void OnTimer()
+    private void MaintainAllIndexes()
     {
         _flushEntries = Math.Clamp(TotalEntries / Math.Max(1, _replicas.Count), MinEntries, MaxEntries);
         foreach (var (replica, work) in _replicas)
@@ -123,7 +123,7 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
             return;
         }
 
-        if (RangeOf(replica) is not { } range)
+        if (GetIndexRange(replica) is not { } range)
         {
             return;
         }
@@ -138,9 +138,9 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
         }
     }
 
-    private async Task<string?> RunAsync(Replica replica, Work work)
+    private async Task<string?> AdvanceAndReportAsync(Replica replica, Work work)
     {
-        var failure = await TryAsync(replica, () => CatchUpOrDeleteIndexAsync(replica, work)).ConfigureAwait(false);
+        var failure = await RunCatchingFailureAsync(replica, () => CatchUpOrDeleteIndexAsync(replica, work)).ConfigureAwait(false);
         // Only the first failure is logged, because the timer repeats a failed attempt every second.
         if (failure is not null && work.Failure is null)
         {
@@ -153,15 +153,15 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
 
     private async Task CatchUpOrDeleteIndexAsync(Replica replica, Work work)
     {
-        while (replica.Log.Settings.KeyIndex && RangeOf(replica) is { } range)
+        while (replica.Log.Settings.KeyIndex && GetIndexRange(replica) is { } range)
         {
             var log = replica.Log;
             var hasMore = false;
-            await _advancing
+            await _advanceThreads
                 .RunAsync(() => hasMore = log.Keys.Advance(range.Start, range.KeepFrom, _flushEntries, _stopped.Token))
                 .ConfigureAwait(false);
             MergeIfDue(replica, work, range.KeepFrom);
-            if (!hasMore && !await TryAddTieredAsync(replica, log, range.Start).ConfigureAwait(false))
+            if (!hasMore && !await TryIndexTieredBatchesAsync(replica, log, range.Start).ConfigureAwait(false))
             {
                 return;
             }
@@ -169,12 +169,12 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
 
         if (!replica.Log.Settings.KeyIndex)
         {
-            await DeleteAsync(replica).ConfigureAwait(false);
+            await DeleteIndexAsync(replica).ConfigureAwait(false);
         }
     }
 
     /// <returns>False if the index needs nothing from tiered storage, or that has nothing to give now.</returns>
-    private async Task<bool> TryAddTieredAsync(Replica replica, Log log, long start)
+    private async Task<bool> TryIndexTieredBatchesAsync(Replica replica, Log log, long start)
     {
         var indexEnd = log.Keys.End;
         var localStart = log.LogStartOffset;
@@ -189,13 +189,13 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
             return false;
         }
 
-        await _advancing.RunAsync(() => log.Keys.AddTiered(indexEnd, batches.Records.Span, emptyUntil: localStart)).ConfigureAwait(false);
+        await _advanceThreads.RunAsync(() => log.Keys.AddTiered(indexEnd, batches.Records.Span, emptyUntil: localStart)).ConfigureAwait(false);
         return true;
     }
 
-    private async Task DeleteAsync(Replica replica)
+    private async Task DeleteIndexAsync(Replica replica)
     {
-        await _advancing.RunAsync(replica.Log.Keys.Delete).ConfigureAwait(false);
+        await _advanceThreads.RunAsync(replica.Log.Keys.Delete).ConfigureAwait(false);
         lock (_lock)
         {
             // The actor changes the settings before it calls Track.
@@ -217,7 +217,7 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
 
         async Task MergeAsync()
         {
-            var failure = await TryAsync(replica, () => _merging.RunAsync(() => index.Merge(keepFrom, _stopped.Token))).ConfigureAwait(false);
+            var failure = await RunCatchingFailureAsync(replica, () => _mergeThreads.RunAsync(() => index.Merge(keepFrom, _stopped.Token))).ConfigureAwait(false);
             if (failure is null) return;
             // A merge that lacks disk space would fill the disk again and again.
             work.MergeFailedAt = time.GetTimestamp();
@@ -226,7 +226,7 @@ internal sealed class KeyIndexMaintenance(TimeProvider time, ILogger logger) : I
     }
 
     /// <returns>Null, or why the work failed.</returns>
-    private async Task<string?> TryAsync(Replica replica, Func<Task> work)
+    private async Task<string?> RunCatchingFailureAsync(Replica replica, Func<Task> work)
     {
         try
         {

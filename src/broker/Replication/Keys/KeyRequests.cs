@@ -63,9 +63,9 @@ public sealed class KeyRequests
             {
                 var log = replica.Log;
                 // A retry must see the records that failed the condition, which may not be committed yet.
-                var requiredEnd = isRetry ? log.LogEndOffset : CommittedEnd(log);
-                var (start, end) = await IndexAsync(replica, log, requiredEnd);
-                if (await DecideAsync(replica, log, epoch, append, start, end) is { } result)
+                var requiredEnd = isRetry ? log.LogEndOffset : GetMaxCommittedEnd(log);
+                var (start, end) = await CatchUpIndexAsync(replica, log, requiredEnd);
+                if (await FindConflictOrDuplicateAsync(replica, log, epoch, append, start, end) is { } result)
                 {
                     return result;
                 }
@@ -93,13 +93,13 @@ public sealed class KeyRequests
 
                 if (_time.GetElapsedTime(startedAt) > MaxWait)
                 {
-                    throw KeyView.NotIndexed(replica);
+                    throw KeyView.CreateNotIndexedError(replica);
                 }
 
                 isRetry = true;
             }
         }
-        catch (Exception error) when (FailureOf(error) is { } failure)
+        catch (Exception error) when (ToErrorResult(error) is { } failure)
         {
             return failure;
         }
@@ -115,15 +115,15 @@ public sealed class KeyRequests
         try
         {
             var highWatermark = log.HighWatermark;
-            var committedEnd = CommittedEnd(log);
-            var (start, _) = await IndexAsync(replica, log, committedEnd);
+            var committedEnd = GetMaxCommittedEnd(log);
+            var (start, _) = await CatchUpIndexAsync(replica, log, committedEnd);
             using var view = new KeyView(replica, log, key, start, _time);
             var mayMissAcknowledgedRecord = highWatermark < committedEnd
                 && view.FindLast(key, committedEnd) is { } lastEntry
                 && lastEntry.Offset >= log.LastStableOffset(highWatermark);
             if (mayMissAcknowledgedRecord)
             {
-                await WhenCommittedAsync(replica, epoch, committedEnd);
+                await WaitForCommitAsync(replica, epoch, committedEnd);
                 highWatermark = committedEnd;
             }
 
@@ -133,31 +133,31 @@ public sealed class KeyRequests
             var nextVersion = NoNextVersion;
             if (latest is null)
             {
-                await WhenDeletedAsync(replica, epoch, start);
+                await WaitForReplicatedLogStartAsync(replica, epoch, start);
             }
             else if (sink is not null)
             {
-                nextVersion = await SendAsync(view, fromVersion, latest.Value, sink);
+                nextVersion = await SendRecordsToSinkAsync(view, fromVersion, latest.Value, sink);
             }
 
             ConfirmLeadership(replica, log, epoch);
             return new KeyResult(ErrorCode.None, Message: null, Version: latest?.Offset ?? start - 1, nextVersion);
         }
-        catch (Exception error) when (FailureOf(error) is { } failure)
+        catch (Exception error) when (ToErrorResult(error) is { } failure)
         {
             return failure;
         }
     }
 
     /// <summary>No record from here on has been acknowledged. A new leader's high watermark may lag behind that of its predecessor.</summary>
-    private static long CommittedEnd(Log log)
+    private static long GetMaxCommittedEnd(Log log)
     {
         var highWatermark = log.HighWatermark;
         var epochStartOffset = log.LeaderEpochs.Starts is [.., var latest] ? latest.StartOffset : 0;
         return Math.Max(highWatermark, epochStartOffset);
     }
 
-    private static KeyResult? FailureOf(Exception error) => error switch
+    private static KeyResult? ToErrorResult(Exception error) => error switch
     {
         KeyRequestException rejection => new KeyResult(rejection.Error, rejection.Detail),
         LogIOException => new KeyResult(ErrorCode.KafkaStorageError),
@@ -166,12 +166,12 @@ public sealed class KeyRequests
     };
 
     /// <returns>The version at which to continue; -1 after the last record.</returns>
-    private async ValueTask<long> SendAsync(KeyView view, long fromVersion, KeyEntry last, KeyRecordSink sink)
+    private async ValueTask<long> SendRecordsToSinkAsync(KeyView view, long fromVersion, KeyEntry last, KeyRecordSink sink)
     {
         var end = last.Offset + 1;
         var entriesRead = 0;
         var startedAt = _time.GetTimestamp();
-        var entries = fromVersion == Latest ? [last] : view.Entries(view.SkipCompacted(fromVersion, end), end);
+        var entries = fromVersion == Latest ? [last] : view.EnumerateEntries(view.SkipCompacted(fromVersion, end), end);
         foreach (var entry in entries)
         {
             await view.MoveToAsync(entry);
@@ -197,7 +197,7 @@ public sealed class KeyRequests
     }
 
     /// <returns>Null if the batch is to be appended, as far as the log below <paramref name="end"/> shows.</returns>
-    private async ValueTask<KeyResult?> DecideAsync(Replica replica, Log log, int epoch, KeyAppend append, long start, long end)
+    private async ValueTask<KeyResult?> FindConflictOrDuplicateAsync(Replica replica, Log log, int epoch, KeyAppend append, long start, long end)
     {
         using var view = new KeyView(replica, log, append.Key, start, _time);
         long? unstableOffset = null;
@@ -239,11 +239,11 @@ public sealed class KeyRequests
         version = firstAttempt?.Offset ?? version;
         if (version < start)
         {
-            await WhenDeletedAsync(replica, epoch, start);
+            await WaitForReplicatedLogStartAsync(replica, epoch, start);
         }
         else
         {
-            await WhenCommittedAsync(replica, epoch, version + 1);
+            await WaitForCommitAsync(replica, epoch, version + 1);
         }
 
         ConfirmLeadership(replica, log, epoch);
@@ -252,7 +252,7 @@ public sealed class KeyRequests
     }
 
     /// <returns>The partition's first offset, and how far its log is indexed: at least up to <paramref name="requiredEnd"/>.</returns>
-    private async ValueTask<(long Start, long End)> IndexAsync(Replica replica, Log log, long requiredEnd)
+    private async ValueTask<(long Start, long End)> CatchUpIndexAsync(Replica replica, Log log, long requiredEnd)
     {
         string? failure = null;
         for (var attempt = 0; attempt < MaxCatchUpAttempts && failure is null; attempt++)
@@ -274,24 +274,24 @@ public sealed class KeyRequests
             if (!advancing.IsCompleted) break;
             failure = await advancing;
         }
-        throw KeyView.NotIndexed(replica, failure);
+        throw KeyView.CreateNotIndexedError(replica, failure);
     }
 
-    private ValueTask WhenCommittedAsync(Replica replica, int epoch, long end) =>
-        WhenAsync(replica, epoch, () => replica.HighWatermark >= end);
+    private ValueTask WaitForCommitAsync(Replica replica, int epoch, long end) =>
+        WaitForConditionAsync(replica, epoch, () => replica.HighWatermark >= end);
 
     /// <summary>Waits until no later leader can move the log start back: it gives a key without records its version.</summary>
     /// <remarks>A tiered partition needs no wait, because all its replicas share the start of the tiered storage.</remarks>
-    private ValueTask WhenDeletedAsync(Replica replica, int epoch, long start) =>
-        WhenAsync(replica, epoch, () => start == 0 || replica.Log.Settings.RemoteStorageEnable || _lease.IsDeletedEverywhere(replica, start));
+    private ValueTask WaitForReplicatedLogStartAsync(Replica replica, int epoch, long start) =>
+        WaitForConditionAsync(replica, epoch, () => start == 0 || replica.Log.Settings.RemoteStorageEnable || _lease.IsDeletedEverywhere(replica, start));
 
-    private async ValueTask WhenAsync(Replica replica, int epoch, Func<bool> condition)
+    private async ValueTask WaitForConditionAsync(Replica replica, int epoch, Func<bool> condition)
     {
         if (condition()) return;
         using var timeout = new CancellationTokenSource(MaxWait, _time);
         try
         {
-            if (!await replica.WhenAsync(condition, epoch, timeout.Token))
+            if (!await replica.WaitWhileLeadingAsync(condition, epoch, timeout.Token))
             {
                 throw new KeyRequestException(ErrorCode.NotLeaderOrFollower);
             }

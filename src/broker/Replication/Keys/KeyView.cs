@@ -16,15 +16,15 @@ internal sealed class KeyRequestException(ErrorCode error, string? message = nul
 /// <param name="start">The partition's first offset.</param>
 internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start, TimeProvider time) : IDisposable
 {
-    private const int EntriesAtOnce = 256;
+    private const int EntriesPerLookup = 256;
 
     private PooledBytes? _batch;
-    private PooledBytes? _unpacked;
+    private PooledBytes? _decompressedRecords;
     private RecordBatchHeader? _header;
     private bool _isAborted;
 
     /// <summary>Where the current record begins among those of the batch, and its offset. Reading goes on from there.</summary>
-    private (int Position, long Offset) _current;
+    private (int Position, long Offset) _cursor;
 
     public long Start => start;
 
@@ -34,9 +34,9 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
     /// <summary>The header of the batch that <see cref="MoveToAsync"/> has read.</summary>
     public RecordBatchHeader Header => _header!.Value;
 
-    private ReadOnlySpan<byte> Records => _unpacked is null ? _batch!.Span[RecordBatchHeader.Size..] : _unpacked.Span;
+    private ReadOnlySpan<byte> Records => _decompressedRecords is null ? _batch!.Span[RecordBatchHeader.Size..] : _decompressedRecords.Span;
 
-    public static KeyRequestException NotIndexed(Replica replica, string? failure = null)
+    public static KeyRequestException CreateNotIndexedError(Replica replica, string? failure = null)
     {
         var message = failure switch
         {
@@ -51,21 +51,21 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
     {
         if (!log.Keys.TryFindLast(keyOrAppendId, start, below, out var entry))
         {
-            throw NotIndexed(replica);
+            throw CreateNotIndexedError(replica);
         }
 
         return entry is { } found && found.Offset >= start ? found : null;
     }
 
     /// <summary>The key's entries in a range, ascending.</summary>
-    public IEnumerable<KeyEntry> Entries(long from, long below)
+    public IEnumerable<KeyEntry> EnumerateEntries(long from, long below)
     {
         var nextOffset = Math.Max(from, start);
         while (nextOffset < below)
         {
-            if (!log.Keys.TryCollect(hash, nextOffset, below, EntriesAtOnce, out var entries))
+            if (!log.Keys.TryCollect(hash, nextOffset, below, EntriesPerLookup, out var entries))
             {
-                throw NotIndexed(replica);
+                throw CreateNotIndexedError(replica);
             }
 
             foreach (var entry in entries)
@@ -73,7 +73,7 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
                 yield return entry;
             }
 
-            if (entries.Count < EntriesAtOnce)
+            if (entries.Count < EntriesPerLookup)
             {
                 yield break;
             }
@@ -90,7 +90,7 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
             return null;
         }
 
-        foreach (var entry in Entries(from, below))
+        foreach (var entry in EnumerateEntries(from, below))
         {
             if (entry.MayBeAborted)
             {
@@ -163,8 +163,8 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
     /// <summary>Reads an entry's batch, unless it is the current one.</summary>
     public ValueTask MoveToAsync(KeyEntry entry)
     {
-        var isLoaded = _header is { } header && entry.Offset >= _current.Offset && entry.Offset <= header.LastOffset;
-        return isLoaded ? ValueTask.CompletedTask : LoadAsync(entry);
+        var isLoaded = _header is { } header && entry.Offset >= _cursor.Offset && entry.Offset <= header.LastOffset;
+        return isLoaded ? ValueTask.CompletedTask : LoadBatchAsync(entry);
     }
 
     /// <summary>Finds an entry's record, after <see cref="MoveToAsync"/>. False if it is aborted, or no longer in the log.</summary>
@@ -177,15 +177,15 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
         }
 
         var baseOffset = Header.BaseOffset;
-        var startPosition = _current.Position;
+        var startPosition = _cursor.Position;
         var reader = new RecordReader(Records[startPosition..]);
         var recordPosition = startPosition;
         while (reader.TryRead(out record))
         {
-            _current = (recordPosition, baseOffset + record.OffsetDelta);
-            if (_current.Offset >= entry.Offset)
+            _cursor = (recordPosition, baseOffset + record.OffsetDelta);
+            if (_cursor.Offset >= entry.Offset)
             {
-                return _current.Offset == entry.Offset && record.HasKey && KeyHash.Of(record.Key) == hash;
+                return _cursor.Offset == entry.Offset && record.HasKey && KeyHash.Of(record.Key) == hash;
             }
 
             recordPosition = startPosition + reader.Position;
@@ -202,17 +202,17 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
     public void Dispose()
     {
         _batch?.Dispose();
-        _unpacked?.Dispose();
+        _decompressedRecords?.Dispose();
     }
 
-    private static bool Covers(in AbortedTransaction aborted, in RecordBatchHeader header) =>
+    private static bool ContainsBatch(in AbortedTransaction aborted, in RecordBatchHeader header) =>
         aborted.ProducerId == header.ProducerId && aborted.FirstOffset <= header.LastOffset && header.LastOffset <= aborted.LastOffset;
 
-    private async ValueTask LoadAsync(KeyEntry entry)
+    private async ValueTask LoadBatchAsync(KeyEntry entry)
     {
         _batch ??= new PooledBytes(RecordBatchHeader.Size);
-        _unpacked?.Dispose();
-        _unpacked = null;
+        _decompressedRecords?.Dispose();
+        _decompressedRecords = null;
         _header = null;
         _isAborted = false;
         var aborted = ReadLocalBatch(entry, _batch);
@@ -266,14 +266,14 @@ internal sealed class KeyView(Replica replica, Log log, KeyHash hash, long start
             return;
         }
 
-        _isAborted = header.IsTransactional && aborted.Any(transaction => Covers(transaction, header));
+        _isAborted = header.IsTransactional && aborted.Any(transaction => ContainsBatch(transaction, header));
         if (!_isAborted)
         {
-            _unpacked = KeyBatches.Unpack(header, batch);
-            BytesRead += _unpacked?.Length ?? 0;
+            _decompressedRecords = KeyBatches.Unpack(header, batch);
+            BytesRead += _decompressedRecords?.Length ?? 0;
         }
 
         _header = header;
-        _current = (0, header.BaseOffset);
+        _cursor = (0, header.BaseOffset);
     }
 }

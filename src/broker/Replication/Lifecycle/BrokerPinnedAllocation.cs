@@ -15,9 +15,9 @@ public sealed class BrokerPinnedAllocation(Cluster cluster, Func<int, Address?> 
         IActorRef requester, string shardId, IImmutableDictionary<IActorRef, IImmutableList<string>> currentShardAllocations)
     {
         IActorRef? region = null;
-        if (Home(shardId) is { } pinnedAddress)
+        if (FindPinnedAddress(shardId) is { } pinnedAddress)
         {
-            region = currentShardAllocations.Keys.FirstOrDefault(candidate => AddressOf(candidate) == pinnedAddress);
+            region = currentShardAllocations.Keys.FirstOrDefault(candidate => GetRegionAddress(candidate) == pinnedAddress);
         }
 
         // Returning Nobody leaves the shard unallocated and its messages buffered; the region asks again until the broker is there. A failed task
@@ -31,7 +31,7 @@ public sealed class BrokerPinnedAllocation(Cluster cluster, Func<int, Address?> 
         // Consider only regions that are up: rebalancing a dead region's shard can stall the coordinator for the hand-off timeout.
         var misplaced =
             from allocation in currentShardAllocations
-            where IsUp(AddressOf(allocation.Key))
+            where IsUp(GetRegionAddress(allocation.Key))
             from shardId in allocation.Value
             where !rebalanceInProgress.Contains(shardId) && ShouldMoveShard(shardId, allocation.Key)
             select shardId;
@@ -39,13 +39,13 @@ public sealed class BrokerPinnedAllocation(Cluster cluster, Func<int, Address?> 
     }
 
     private bool ShouldMoveShard(string shardId, IActorRef region) =>
-        Home(shardId) is { } pinnedAddress && pinnedAddress != AddressOf(region) && IsUp(pinnedAddress);
+        FindPinnedAddress(shardId) is { } pinnedAddress && pinnedAddress != GetRegionAddress(region) && IsUp(pinnedAddress);
 
-    private Address? Home(string shardId) =>
+    private Address? FindPinnedAddress(string shardId) =>
         int.TryParse(shardId, out var brokerId) ? brokerAddress(brokerId) : null;
 
     // The coordinator's own region has an address without a host.
-    private Address AddressOf(IActorRef region) => region.Path.Address.HasLocalScope ? cluster.SelfAddress : region.Path.Address;
+    private Address GetRegionAddress(IActorRef region) => region.Path.Address.HasLocalScope ? cluster.SelfAddress : region.Path.Address;
 
     private bool IsUp(Address address) =>
         cluster.State.Members.Any(member => member.Address == address && member.Status == MemberStatus.Up)

@@ -62,7 +62,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     private readonly ILoggingAdapter _logger = Context.GetLogger();
     private MetadataImage? _previousImage;
     private bool _isImageKnown;
-    private bool _someHaveNoRole;
+    private bool _needsRoleResend;
 
     public ReplicaManager(ReplicaHost host, IActorRef region, StaticSettings settings)
     {
@@ -73,12 +73,12 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         host.Directory.StartFailed += NotifyStartFailed;
         Context.ActorOf(DeadLetterResponses.Props(), "dead-letter-responses");
         Context.ActorOf(ReplicaUpkeep.Props(host, settings), "upkeep");
-        Receive<Changed>(changed => OnChanged(changed.Change));
+        Receive<Changed>(changed => OnMetadataChanged(changed.Change));
         Receive<RoleChanged>(OnRoleChanged);
         Receive<LogPrepared>(OnLogPrepared);
         Receive<StartFailed>(failed => OnStartFailed(failed.Id));
-        Receive<Deleted>(deleted => OnDeleted(deleted.Partition));
-        Receive<StartsDue>(_ => BeginNext());
+        Receive<Deleted>(deleted => OnFolderDeleted(deleted.Partition));
+        Receive<StartsDue>(_ => StartNextReplicas());
         Receive<ReminderDue>(due => OnReminderDue(due.IsForAll));
         Timers!.StartPeriodicTimer("beginnings", new StartsDue(), StartInterval);
         Timers.StartPeriodicTimer("reminder", new ReminderDue(IsForAll: false), ReminderInterval);
@@ -102,17 +102,17 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
 
     private void NotifyStartFailed(ReplicaId id) => _self.Tell(new StartFailed(id), ActorRefs.NoSender);
 
-    private void OnChanged(ImageChange change)
+    private void OnMetadataChanged(ImageChange change)
     {
         if (!_isImageKnown || change.ChangedConfigs.Count + change.DeletedTopics.Count > 0)
         {
-            _host.FollowSettings(change.Image);
+            _host.ApplyBrokerSettings(change.Image);
         }
 
         if (!_isImageKnown)
         {
             _isImageKnown = true;
-            EndDeletedWhileLoading(change.Image);
+            RetireTopicsDeletedWhileLoading(change.Image);
         }
 
         foreach (var topic in change.DeletedTopics)
@@ -121,21 +121,21 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
             _host.Tiers?.Delete(topic.Id);
             for (var index = 0; index < topic.Partitions.Length; index++)
             {
-                End(topic, index);
+                RetireReplica(topic, index);
             }
         }
 
-        foreach (var id in change.ChangedTopics.Union(ConfiguredIn(change)).Union(MirroredIn(change.Image)))
+        foreach (var id in change.ChangedTopics.Union(GetReconfiguredTopics(change)).Union(TrackMirrorRoleChanges(change.Image)))
         {
             if (change.Image.FindTopic(id) is { } topic)
             {
-                Follow(change.Image, topic);
+                ApplyTopicMetadata(change.Image, topic);
             }
         }
     }
 
     /// <summary>The topics whose settings may have changed: a broker's settings are the defaults of all topics.</summary>
-    private static IEnumerable<Guid> ConfiguredIn(ImageChange change)
+    private static IEnumerable<Guid> GetReconfiguredTopics(ImageChange change)
     {
         var hasBrokerConfigChanged = change.ChangedConfigs
             .Any(resource => resource.Type == ConfigResourceType.Broker && !MirrorsImage.IsStoredIn(resource));
@@ -152,7 +152,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     }
 
     /// <summary>The topics whose role in a mirror has changed since the last image. The cluster's first mirror affects all topics.</summary>
-    private List<Guid> MirroredIn(MetadataImage image)
+    private List<Guid> TrackMirrorRoleChanges(MetadataImage image)
     {
         var previous = _previousImage ?? image;
         _previousImage = image;
@@ -172,7 +172,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         return [.. topicIds.Where(id => MirrorRole.Of(oldMirrors.Find(id)) != MirrorRole.Of(newMirrors.Find(id)))];
     }
 
-    private void Follow(MetadataImage image, TopicImage topic)
+    private void ApplyTopicMetadata(MetadataImage image, TopicImage topic)
     {
         var published = new PublishedTopic(
             topic, _host.Metadata.SettingsOf(topic.Name), _host.Metadata.MinInSyncReplicasOf(image, topic.Name),
@@ -181,11 +181,11 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         {
             if (IsPlacedHere(topic, index))
             {
-                Assign(published, index);
+                AssignRoleOrStartReplica(published, index);
             }
             else
             {
-                End(topic, index);
+                RetireReplica(topic, index);
             }
         }
     }
@@ -193,7 +193,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     private bool IsPlacedHere(TopicImage topic, int index) => topic.Find(index)?.Replicas.Contains(_host.BrokerId) == true;
 
     /// <summary>Sends a running replica its role, or starts the replica.</summary>
-    private void Assign(PublishedTopic published, int index)
+    private void AssignRoleOrStartReplica(PublishedTopic published, int index)
     {
         var id = new ReplicaId(published.Topic.Id, index, _host.BrokerId);
         var partition = new TopicPartition(published.Topic.Name, index);
@@ -210,7 +210,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
             start.Role = role;
             if (start.Stage == StartStage.HasRole)
             {
-                TellRole(start);
+                SendRole(start);
             }
         }
         else if (_host.Directory.Find(id.TopicId, id.Partition) is not null)
@@ -220,15 +220,15 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         else
         {
             _startQueue.Add(new ReplicaStart(id, partition, role));
-            BeginNext();
+            StartNextReplicas();
         }
     }
 
-    private void TellRole(ReplicaStart start) => _region.Tell(new ReplicaSharding.Envelope(start.Id, start.Role));
+    private void SendRole(ReplicaStart start) => _region.Tell(new ReplicaSharding.Envelope(start.Id, start.Role));
 
-    private void BeginNext()
+    private void StartNextReplicas()
     {
-        foreach (var start in _startQueue.Next())
+        foreach (var start in _startQueue.DequeueStartable())
         {
             if (_host.Metadata.PartitionOf(start.Id) is null)
             {
@@ -257,7 +257,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         if (prepared.IsPostponed)
         {
             _host.StepDown(start.Id);
-            _someHaveNoRole = true;
+            _needsRoleResend = true;
             OnStartFailed(start.Id);
             return;
         }
@@ -265,7 +265,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         // Send the role even if the replica was withdrawn meanwhile. Akka may have restarted its actor after an error, without a role, and only
         // an actor with a role can be found here and retired.
         start.Stage = StartStage.HasRole;
-        TellRole(start);
+        SendRole(start);
     }
 
     private void OnRoleChanged(RoleChanged changed)
@@ -277,10 +277,10 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         else
         {
             // The next reminder sends the role again. Sending it at once would loop without a pause if the actor stops on every message.
-            _someHaveNoRole = true;
+            _needsRoleResend = true;
         }
 
-        BeginNext();
+        StartNextReplicas();
     }
 
     private void OnStartFailed(ReplicaId id)
@@ -288,11 +288,11 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
         // With a log on a working disk, the next attempt may succeed.
         if (_host.Logs.Find(id) is { HasDiskFailed: false })
         {
-            _someHaveNoRole = true;
+            _needsRoleResend = true;
         }
 
         FinishStart(id);
-        BeginNext();
+        StartNextReplicas();
     }
 
     /// <summary>
@@ -308,7 +308,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
 
         if (start.IsWithdrawn)
         {
-            Delete(id, start.Partition);
+            StopAndDeleteReplica(id, start.Partition);
         }
         else if (_host.Metadata.PartitionOf(id) is null)
         {
@@ -320,9 +320,9 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
 
     private void OnReminderDue(bool isForAll)
     {
-        if (isForAll || _someHaveNoRole)
+        if (isForAll || _needsRoleResend)
         {
-            _someHaveNoRole = false;
+            _needsRoleResend = false;
             ResendRoles();
         }
     }
@@ -334,7 +334,7 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     {
         foreach (var start in _startQueue.All.Where(start => start is { IsWithdrawn: true, Stage: StartStage.HasRole }))
         {
-            TellRole(start);
+            SendRole(start);
         }
 
         foreach (var published in _published.All)
@@ -343,11 +343,11 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
             {
                 if (!IsPlacedHere(published.Topic, index))
                 {
-                    End(published.Topic, index);
+                    RetireReplica(published.Topic, index);
                 }
                 else if (_host.Directory.Find(published.Topic.Id, index) is null)
                 {
-                    Assign(published, index);
+                    AssignRoleOrStartReplica(published, index);
                 }
             }
         }
@@ -356,22 +356,22 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     /// <summary>
     /// Retires the logs of topics that were deleted between loading the logs and this actor's first image. No later change reports them.
     /// </summary>
-    private void EndDeletedWhileLoading(MetadataImage image)
+    private void RetireTopicsDeletedWhileLoading(MetadataImage image)
     {
         foreach (var log in _host.Logs.All)
         {
             if (log.TopicId is { } topicId && image.FindTopic(topicId) is null)
             {
                 _host.Tiers?.Delete(topicId);
-                End(new ReplicaId(topicId, log.TopicPartition.Partition, _host.BrokerId), log.TopicPartition);
+                RetireReplica(new ReplicaId(topicId, log.TopicPartition.Partition, _host.BrokerId), log.TopicPartition);
             }
         }
     }
 
-    private void End(TopicImage topic, int index) => End(new ReplicaId(topic.Id, index, _host.BrokerId), new TopicPartition(topic.Name, index));
+    private void RetireReplica(TopicImage topic, int index) => RetireReplica(new ReplicaId(topic.Id, index, _host.BrokerId), new TopicPartition(topic.Name, index));
 
     /// <summary>Retires a replica that no longer belongs on this broker, and deletes its records. Does nothing if the replica is not here.</summary>
-    private void End(ReplicaId id, TopicPartition partition)
+    private void RetireReplica(ReplicaId id, TopicPartition partition)
     {
         if (_startQueue.Find(id) is { Stage: not StartStage.Waits } start)
         {
@@ -392,11 +392,11 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     {
         if (_deleting.Add(partition))
         {
-            Delete(id, partition);
+            StopAndDeleteReplica(id, partition);
         }
     }
 
-    private void Delete(ReplicaId id, TopicPartition partition)
+    private void StopAndDeleteReplica(ReplicaId id, TopicPartition partition)
     {
         var actorStopped = Task.CompletedTask;
         if (_host.Directory.Find(id.TopicId, id.Partition) is { } replica)
@@ -406,10 +406,10 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
             actorStopped = reply.Task;
         }
 
-        DeleteWhenEndedAsync(id, partition, actorStopped).PipeTo(Self);
+        DeleteLogAfterStopAsync(id, partition, actorStopped).PipeTo(Self);
     }
 
-    private async Task<Deleted> DeleteWhenEndedAsync(ReplicaId id, TopicPartition partition, Task actorStopped)
+    private async Task<Deleted> DeleteLogAfterStopAsync(ReplicaId id, TopicPartition partition, Task actorStopped)
     {
         await actorStopped.ConfigureAwait(false);
         try
@@ -426,14 +426,14 @@ public sealed class ReplicaManager : ReceiveActor, IWithTimers
     }
 
     /// <summary>The folder's name is free again: starts a replica that was waiting for it.</summary>
-    private void OnDeleted(TopicPartition partition)
+    private void OnFolderDeleted(TopicPartition partition)
     {
         _deleting.Remove(partition);
         _host.Directory.Changed.Notify();
         if (_host.Metadata.Current.FindTopic(partition.Topic) is { } topic && _published.Find(topic.Id) is { } published
             && IsPlacedHere(published.Topic, partition.Partition))
         {
-            Assign(published, partition.Partition);
+            AssignRoleOrStartReplica(published, partition.Partition);
         }
     }
 }

@@ -43,20 +43,20 @@ internal sealed class ReplicaStart(ReplicaId id, TopicPartition partition, Repli
 /// <param name="timeout">After this time a replica no longer blocks others from starting, because its log may never open.</param>
 internal sealed class ReplicaStartQueue(int max, TimeSpan timeout, TimeProvider time)
 {
-    private readonly Dictionary<ReplicaId, ReplicaStart> _all = [];
+    private readonly Dictionary<ReplicaId, ReplicaStart> _startsById = [];
     private readonly Queue<ReplicaStart> _waiting = new();
 
     /// <summary>The replicas that are starting now, and count against the limit.</summary>
-    private readonly List<ReplicaStart> _inFront = [];
+    private readonly List<ReplicaStart> _starting = [];
 
-    public IReadOnlyCollection<ReplicaStart> All => _all.Values;
+    public IReadOnlyCollection<ReplicaStart> All => _startsById.Values;
 
-    public ReplicaStart? Find(ReplicaId id) => _all.GetValueOrDefault(id);
+    public ReplicaStart? Find(ReplicaId id) => _startsById.GetValueOrDefault(id);
 
-    /// <summary>Adds a replica to the queue; <see cref="Next"/> returns it when its turn comes.</summary>
+    /// <summary>Adds a replica to the queue; <see cref="DequeueStartable"/> returns it when its turn comes.</summary>
     public void Add(ReplicaStart start)
     {
-        _all.Add(start.Id, start);
+        _startsById.Add(start.Id, start);
         _waiting.Enqueue(start);
     }
 
@@ -64,26 +64,26 @@ internal sealed class ReplicaStartQueue(int max, TimeSpan timeout, TimeProvider 
     /// <returns>Its start-up state; null if it was not starting.</returns>
     public ReplicaStart? End(ReplicaId id)
     {
-        if (!_all.Remove(id, out var ended))
+        if (!_startsById.Remove(id, out var ended))
         {
             return null;
         }
 
-        _inFront.Remove(ended);
+        _starting.Remove(ended);
         return ended;
     }
 
     /// <summary>The replicas whose logs should be created now.</summary>
-    public IEnumerable<ReplicaStart> Next()
+    public IEnumerable<ReplicaStart> DequeueStartable()
     {
-        _inFront.RemoveAll(start => time.GetElapsedTime(start.StartedAt) > timeout);
-        while (_inFront.Count < max && _waiting.TryDequeue(out var next))
+        _starting.RemoveAll(start => time.GetElapsedTime(start.StartedAt) > timeout);
+        while (_starting.Count < max && _waiting.TryDequeue(out var next))
         {
             if (Find(next.Id) == next)
             {
                 next.Stage = StartStage.MakesLog;
                 next.StartedAt = time.GetTimestamp();
-                _inFront.Add(next);
+                _starting.Add(next);
                 yield return next;
             }
         }

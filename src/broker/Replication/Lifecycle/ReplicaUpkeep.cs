@@ -32,32 +32,32 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
     private static readonly TimeSpan SpaceInterval = TimeSpan.FromSeconds(2);
 
     /// <summary>.NET timers accept at most 49 days.</summary>
-    private static readonly TimeSpan MaxTimer = TimeSpan.FromDays(30);
+    private static readonly TimeSpan MaxTimerPeriod = TimeSpan.FromDays(30);
 
     private readonly ReplicaHost _host;
     private readonly ILoggingAdapter _logger = Context.GetLogger();
-    private readonly ITimer? _retention;
-    private bool _writesCheckpoints;
-    private bool _measuresSpace;
+    private readonly ITimer? _retentionTimer;
+    private bool _isWritingCheckpoints;
+    private bool _isMeasuringSpace;
 
     public ReplicaUpkeep(ReplicaHost host, StaticSettings settings)
     {
         _host = host;
         Receive<CheckpointDue>(_ => OnCheckpointDue());
-        Receive<CheckpointsWritten>(_ => _writesCheckpoints = false);
+        Receive<CheckpointsWritten>(_ => _isWritingCheckpoints = false);
         Receive<FlushDue>(_ => OnFlushDue());
         Receive<IsrCheckDue>(_ => OnIsrCheckDue());
         Receive<SilenceCheckDue>(_ => OnSilenceCheckDue());
         Receive<SpaceDue>(_ => OnSpaceDue());
-        Receive<SpaceMeasured>(_ => _measuresSpace = false);
+        Receive<SpaceMeasured>(_ => _isMeasuringSpace = false);
         Receive<RetentionDue>(_ => OnRetentionDue());
-        Repeat(new CheckpointDue(), settings.GetMs("replica.high.watermark.checkpoint.interval.ms"));
-        Repeat(new FlushDue(), FlushInterval);
+        SchedulePeriodically(new CheckpointDue(), settings.GetMs("replica.high.watermark.checkpoint.interval.ms"));
+        SchedulePeriodically(new FlushDue(), FlushInterval);
         // Check twice per replica.lag.time.max.ms, so that no lagging follower stays in the ISR much longer than that.
-        Repeat(new IsrCheckDue(), host.Settings.MaxLag / 2);
-        Repeat(new SilenceCheckDue(), SilenceInterval);
-        Repeat(new SpaceDue(), SpaceInterval);
-        _retention = RepeatByRecordTime(new RetentionDue(), settings.GetMs("log.retention.check.interval.ms"));
+        SchedulePeriodically(new IsrCheckDue(), host.Settings.MaxLag / 2);
+        SchedulePeriodically(new SilenceCheckDue(), SilenceInterval);
+        SchedulePeriodically(new SpaceDue(), SpaceInterval);
+        _retentionTimer = ScheduleOnRecordClock(new RetentionDue(), settings.GetMs("log.retention.check.interval.ms"));
     }
 
     public ITimerScheduler? Timers { get; set; }
@@ -66,14 +66,14 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
 
     protected override void PostStop()
     {
-        _retention?.Dispose();
+        _retentionTimer?.Dispose();
         base.PostStop();
     }
 
     /// <summary>
     /// If the interval is not positive, the message is sent once, at the start. Kafka accepts any number for these settings and does the same.
     /// </summary>
-    private void Repeat(object message, TimeSpan interval)
+    private void SchedulePeriodically(object message, TimeSpan interval)
     {
         if (interval > TimeSpan.Zero)
         {
@@ -86,27 +86,27 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
     }
 
     /// <returns>Null if the message is sent only once.</returns>
-    private ITimer? RepeatByRecordTime(object message, TimeSpan interval)
+    private ITimer? ScheduleOnRecordClock(object message, TimeSpan interval)
     {
         if (interval <= TimeSpan.Zero)
         {
-            Repeat(message, interval);
+            SchedulePeriodically(message, interval);
             return null;
         }
 
         var self = Self;
-        var period = interval < MaxTimer ? interval : MaxTimer;
+        var period = interval < MaxTimerPeriod ? interval : MaxTimerPeriod;
         return _host.RecordTime.CreateTimer(_ => self.Tell(message, ActorRefs.NoSender), null, period, period);
     }
 
     private void OnCheckpointDue()
     {
-        if (_writesCheckpoints)
+        if (_isWritingCheckpoints)
         {
             return;
         }
 
-        _writesCheckpoints = true;
+        _isWritingCheckpoints = true;
         _host.Logs.WriteCheckpointsAsync().PipeTo(Self, success: () => new CheckpointsWritten(), failure: error =>
         {
             _logger.Error(error, "The checkpoints cannot be written");
@@ -132,7 +132,7 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
     {
         foreach (var replica in _host.Directory.All.Where(replica => replica.Leadership.IsLeader && !IsFullyReplicated(replica)))
         {
-            CheckIsr(replica);
+            RequestIsrCheck(replica);
         }
     }
 
@@ -156,11 +156,11 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
         var anySilent = _host.Followers.AnySilent(id => _host.BrokerOf(id) is { Fenced: false });
         if (_host.Contact.IsLost)
         {
-            foreach (var replica in _host.Directory.All) CheckIsr(replica);
+            foreach (var replica in _host.Directory.All) RequestIsrCheck(replica);
         }
         else if (anySilent)
         {
-            foreach (var replica in LeadersWithSilentFollower()) CheckIsr(replica);
+            foreach (var replica in FindLeadersWithSilentFollower()) RequestIsrCheck(replica);
         }
     }
 
@@ -168,7 +168,7 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
     /// Searches the metadata, which is far cheaper than visiting the replicas. This can run at every check, because a
     /// broker that follows no partition of this broker stays silent.
     /// </remarks>
-    private IEnumerable<Replica> LeadersWithSilentFollower()
+    private IEnumerable<Replica> FindLeadersWithSilentFollower()
     {
         var image = _host.Metadata.Current;
         int[] silentBrokers = [.. image.Brokers.Keys.Where(_host.Followers.IsSilent)];
@@ -188,13 +188,13 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
 
     private void OnSpaceDue()
     {
-        if (_measuresSpace)
+        if (_isMeasuringSpace)
         {
             return;
         }
 
         _host.Logs.FinishRemovals();
-        _measuresSpace = true;
+        _isMeasuringSpace = true;
         _host.LogDirectories.RunAsync(_host.DiskSpace.Measure).PipeTo(Self, success: () => new SpaceMeasured(), failure: error =>
         {
             _logger.Error(error, "The free disk space cannot be measured");
@@ -210,7 +210,7 @@ internal sealed class ReplicaUpkeep : ReceiveActor, IWithTimers
         }
     }
 
-    private static void CheckIsr(Replica replica)
+    private static void RequestIsrCheck(Replica replica)
     {
         if (replica.Leadership.IsLeader)
         {

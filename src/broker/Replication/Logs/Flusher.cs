@@ -14,25 +14,25 @@ internal sealed class Flusher(ShortageWarnings shortages) : IDisposable
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
 
-    private readonly FlushQueue _records = new(new DiskThreads("milena.sync", MaxConcurrentSyncs), log => log.FlushRecords(), shortages);
-    private readonly FlushQueue _everything = new(new DiskThreads("milena.flush", max: 1), log => log.Flush(), shortages);
+    private readonly FlushQueue _recordFlushes = new(new DiskThreads("milena.sync", MaxConcurrentSyncs), log => log.FlushRecords(), shortages);
+    private readonly FlushQueue _fullFlushes = new(new DiskThreads("milena.flush", max: 1), log => log.Flush(), shortages);
 
     /// <summary>Queues <see cref="Log.FlushRecords"/>.</summary>
     /// <returns><inheritdoc cref="FlushAsync" path="/returns"/></returns>
-    public Task FlushRecordsAsync(Log log) => _records.Enqueue(log);
+    public Task FlushRecordsAsync(Log log) => _recordFlushes.Enqueue(log);
 
     /// <summary>Queues <see cref="Log.Flush"/>.</summary>
     /// <returns>
     /// Completes when the log is flushed, has failed or is closed; never if the node stops first. A flush that fails
     /// because of a resource shortage is retried.
     /// </returns>
-    public Task FlushAsync(Log log) => _everything.Enqueue(log);
+    public Task FlushAsync(Log log) => _fullFlushes.Enqueue(log);
 
     /// <summary>Finishes what is queued.</summary>
     public void Dispose()
     {
-        _records.Dispose();
-        _everything.Dispose();
+        _recordFlushes.Dispose();
+        _fullFlushes.Dispose();
     }
 
     /// <summary>A log that is already queued is flushed once, up to the end that it has by then.</summary>
@@ -47,7 +47,7 @@ internal sealed class Flusher(ShortageWarnings shortages) : IDisposable
             {
                 if (!_queued.TryGetValue(log, out var flushed))
                 {
-                    flushed = FlushAsync(log);
+                    flushed = FlushWithRetriesAsync(log);
                     _queued.Add(log, flushed);
                 }
 
@@ -57,7 +57,7 @@ internal sealed class Flusher(ShortageWarnings shortages) : IDisposable
 
         public void Dispose() => threads.Stop();
 
-        private async Task FlushAsync(Log log)
+        private async Task FlushWithRetriesAsync(Log log)
         {
             while (true)
             {

@@ -19,8 +19,8 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
     public Dictionary<ReplicaId, long> Load(int threads)
     {
         Parallel.ForEach(directories.All, directory => LoadDirectory(directory, threads));
-        SettleDuplicates();
-        return FindMissing();
+        ResolveDuplicateLogs();
+        return FindMissingLogs();
     }
 
     private void LoadDirectory(LogDirectory directory, int threads)
@@ -33,10 +33,10 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
                 ReplicationEvents.StrayKept(logger, folder);
             }
 
-            MarkStrays(directory);
+            SetStrayLogsAside(directory);
             DeleteStrayCopies(directory);
         }
-        catch (LogIOException e) when (!PostponesStart(e))
+        catch (LogIOException e) when (!MustPostponeStart(e))
         {
             // The other directories serve what they hold. A directory that is loaded in part must not be used.
             directories.DiskFailed(directory.FullPath, e);
@@ -44,14 +44,14 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
     }
 
     /// <summary>A start waits for the end of a shortage. A full disk may stay full, so it does not hold up the node's other disks.</summary>
-    private bool PostponesStart(LogIOException error) => Shortages.Classify(error) switch
+    private bool MustPostponeStart(LogIOException error) => Shortages.Classify(error) switch
     {
         Shortage.None => false,
         Shortage.Space => directories.All.Length == 1,
         _ => true,
     };
 
-    private Dictionary<ReplicaId, long> FindMissing()
+    private Dictionary<ReplicaId, long> FindMissingLogs()
     {
         var missing = new Dictionary<ReplicaId, long>();
         foreach (var topic in metadata.Current.TopicsById.Values)
@@ -96,7 +96,7 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
     }
 
     /// <summary>A partition that the metadata does not place on this broker keeps its records, in a folder that nothing opens or deletes.</summary>
-    private void MarkStrays(LogDirectory directory)
+    private void SetStrayLogsAside(LogDirectory directory)
     {
         foreach (var (partition, log) in directory.Logs)
         {
@@ -145,7 +145,7 @@ internal sealed class LoadedLogs(ReplicaMetadata metadata, LogDirectories direct
         return registration?.DirectoryOf(metadata.BrokerId) ?? DirectoryIds.Unassigned;
     }
 
-    private void SettleDuplicates()
+    private void ResolveDuplicateLogs()
     {
         try
         {

@@ -28,7 +28,7 @@ public sealed class LogCompaction : IDisposable
         _metadata = metadata;
         _configs = configs;
         _cleaner = new LogCleaner(
-            () => directories.All.Where(directory => !directories.IsOffline(directory.FullPath)), Settings, time, logger, copiedOffset);
+            () => directories.All.Where(directory => !directories.IsOffline(directory.FullPath)), ReadCurrentSettings, time, logger, copiedOffset);
     }
 
     /// <summary>Call it when the logs are loaded.</summary>
@@ -53,7 +53,7 @@ public sealed class LogCompaction : IDisposable
     /// The allowed ranges are wide. A value that the cleaner cannot work with is replaced by the nearest usable one, because an exception here would
     /// stop every node of the cluster.
     /// </remarks>
-    internal static CleanerSettings SettingsOf(Func<string, string> valueOf)
+    internal static CleanerSettings ParseCleanerSettings(Func<string, string> valueOf)
     {
         long GetLong(string name) => long.Parse(valueOf(name), CultureInfo.InvariantCulture);
         double GetDouble(string name) => double.Parse(valueOf(name), CultureInfo.InvariantCulture);
@@ -72,9 +72,9 @@ public sealed class LogCompaction : IDisposable
         };
     }
 
-    private CleanerSettings Settings()
+    private CleanerSettings ReadCurrentSettings()
     {
         var image = _metadata.Current;
-        return SettingsOf(name => _configs.BrokerValue(image, name) ?? throw new InvalidOperationException($"The setting {name} has no value."));
+        return ParseCleanerSettings(name => _configs.BrokerValue(image, name) ?? throw new InvalidOperationException($"The setting {name} has no value."));
     }
 }

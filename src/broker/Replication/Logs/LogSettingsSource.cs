@@ -14,18 +14,18 @@ namespace Milena.Replication;
 public sealed class LogSettingsSource(MetadataStore metadata, ConfigResolver configs)
 {
     /// <summary>A cache for each image, because each partition reads its topic's settings several times at its start.</summary>
-    private readonly ConditionalWeakTable<MetadataImage, ConcurrentDictionary<string, LogSettings>> _resolved = [];
+    private readonly ConditionalWeakTable<MetadataImage, ConcurrentDictionary<string, LogSettings>> _settingsByImage = [];
 
     public LogSettings Of(string topic)
     {
         var image = metadata.Current;
-        return _resolved.GetOrCreateValue(image).GetOrAdd(topic, Resolve, image);
+        return _settingsByImage.GetOrCreateValue(image).GetOrAdd(topic, ResolveLogSettings, image);
     }
 
-    private LogSettings Resolve(string topic, MetadataImage image)
+    private LogSettings ResolveLogSettings(string topic, MetadataImage image)
     {
-        var codec = CodecOf(GetString("compression.type"));
-        var policies = PoliciesOf(GetString("cleanup.policy"));
+        var codec = ParseCompressionCodec(GetString("compression.type"));
+        var policies = ParseCleanupPolicies(GetString("cleanup.policy"));
         var isTiered = bool.Parse(GetString("remote.storage.enable"));
         // A tiered log is never compacted, regardless of the broker's default. Its local segments are deleted even if its records are kept for ever.
         var keepsRecordsForever = isTiered && !policies.HasFlag(CleanupPolicies.Delete);
@@ -87,7 +87,7 @@ public sealed class LogSettingsSource(MetadataStore metadata, ConfigResolver con
         text == "LogAppendTime" ? TimestampType.LogAppendTime : TimestampType.CreateTime;
 
     /// <summary>Null keeps the producer's codec.</summary>
-    private static CompressionCodec? CodecOf(string compressionType) => compressionType switch
+    private static CompressionCodec? ParseCompressionCodec(string compressionType) => compressionType switch
     {
         "uncompressed" => CompressionCodec.None,
         "gzip" => CompressionCodec.Gzip,
@@ -97,7 +97,7 @@ public sealed class LogSettingsSource(MetadataStore metadata, ConfigResolver con
         _ => null,
     };
 
-    private static CleanupPolicies PoliciesOf(string cleanupPolicy)
+    private static CleanupPolicies ParseCleanupPolicies(string cleanupPolicy)
     {
         var policies = CleanupPolicies.None;
         foreach (var policy in SettingDefinition.SplitList(cleanupPolicy))

@@ -31,7 +31,7 @@ public sealed class ReplicaFactJournal : AsyncWriteJournal
     {
         var sequenceNr = 0L;
         var replayed = 0L;
-        foreach (var fact in FactsOf(HeadOf(persistenceId)))
+        foreach (var fact in EnumerateFacts(GetCurrentHistory(persistenceId)))
         {
             sequenceNr++;
             if (sequenceNr >= fromSequenceNr && sequenceNr <= toSequenceNr && replayed < max)
@@ -45,24 +45,24 @@ public sealed class ReplicaFactJournal : AsyncWriteJournal
     }
 
     public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
-        Task.FromResult(FactsOf(HeadOf(persistenceId)).LongCount());
+        Task.FromResult(EnumerateFacts(GetCurrentHistory(persistenceId)).LongCount());
 
     /// <remarks>
     /// A failed write is reported as rejected, and the call itself succeeds. Akka counts failed calls in one circuit breaker for the whole journal,
     /// so the replicas of one bad disk would open it for the replicas of all other disks.
     /// </remarks>
     protected override Task<IImmutableList<Exception?>> WriteMessagesAsync(IEnumerable<AtomicWrite> messages, CancellationToken cancellationToken) =>
-        Task.FromResult<IImmutableList<Exception?>>(messages.Select(TryRecord).ToImmutableList());
+        Task.FromResult<IImmutableList<Exception?>>(messages.Select(TryWriteFacts).ToImmutableList());
 
     /// <summary>Not supported: facts are removed only with the records that they describe, by truncation or retention.</summary>
     protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
         Task.FromException(new NotSupportedException("The facts of a replica are deleted with its log."));
 
     /// <summary>What the journal holds for a log now. The value is equal to an earlier one until the journal changes.</summary>
-    internal static ReplicaHistory HeadOf(Log log) => new(log.LeaderEpochs.History, log.LogStartOffset);
+    internal static ReplicaHistory GetCurrentHistory(Log log) => new(log.LeaderEpochs.History, log.LogStartOffset);
 
     /// <summary>The facts that a replica's files hold. The log start comes first, so that applying it does not cut the epochs.</summary>
-    private static IEnumerable<ReplicaFact> FactsOf(ReplicaHistory history)
+    private static IEnumerable<ReplicaFact> EnumerateFacts(ReplicaHistory history)
     {
         if (history.LogStartOffset > 0)
         {
@@ -75,17 +75,17 @@ public sealed class ReplicaFactJournal : AsyncWriteJournal
         }
     }
 
-    private ReplicaHistory HeadOf(string persistenceId) =>
-        _host.Logs.Find(ReplicaId.Parse(persistenceId)) is { } log ? HeadOf(log) : ReplicaHistory.Empty;
+    private ReplicaHistory GetCurrentHistory(string persistenceId) =>
+        _host.Logs.Find(ReplicaId.Parse(persistenceId)) is { } log ? GetCurrentHistory(log) : ReplicaHistory.Empty;
 
     /// <returns>Why the write is rejected; null when it is done.</returns>
-    private Exception? TryRecord(AtomicWrite write)
+    private Exception? TryWriteFacts(AtomicWrite write)
     {
         try
         {
             foreach (var message in (IEnumerable<IPersistentRepresentation>)write.Payload)
             {
-                Record(ReplicaId.Parse(message.PersistenceId), (ReplicaFact)message.Payload);
+                WriteFact(ReplicaId.Parse(message.PersistenceId), (ReplicaFact)message.Payload);
             }
 
             return null;
@@ -98,7 +98,7 @@ public sealed class ReplicaFactJournal : AsyncWriteJournal
 
     /// <summary>Writes a fact to its file. Blocks on the disk.</summary>
     /// <exception cref="LogIOException">The disk failed.</exception>
-    private void Record(ReplicaId id, ReplicaFact fact)
+    private void WriteFact(ReplicaId id, ReplicaFact fact)
     {
         var log = _host.Logs.Find(id) ?? throw new InvalidOperationException($"There is no log of the replica {id}.");
         switch (fact)
@@ -125,12 +125,12 @@ public sealed class ReplicaHostExtension : IExtension
 {
     private ReplicaHost? _host;
 
-    public static void Install(ActorSystem system, ReplicaHost host) => Get(system)._host = host;
+    public static void Install(ActorSystem system, ReplicaHost host) => GetExtension(system)._host = host;
 
     public static ReplicaHost Of(ActorSystem system) =>
-        Get(system)._host ?? throw new InvalidOperationException("This actor system hosts no replicas.");
+        GetExtension(system)._host ?? throw new InvalidOperationException("This actor system hosts no replicas.");
 
-    private static ReplicaHostExtension Get(ActorSystem system) => system.WithExtension<ReplicaHostExtension, Provider>();
+    private static ReplicaHostExtension GetExtension(ActorSystem system) => system.WithExtension<ReplicaHostExtension, Provider>();
 
     private sealed class Provider : ExtensionIdProvider<ReplicaHostExtension>
     {

@@ -21,10 +21,10 @@ public sealed class ReplicaLogs(
     /// <summary>
     /// Truncations have their own thread, so that they do not queue behind flushes: a follower cannot change its role until its log is truncated.
     /// </summary>
-    private readonly WorkThread _truncating = new("milena.truncate");
+    private readonly WorkThread _truncationThread = new("milena.truncate");
 
     /// <summary>The expected end offsets of the logs that were missing at the start, until new logs replace them.</summary>
-    private ConcurrentDictionary<ReplicaId, long> _missing = new();
+    private ConcurrentDictionary<ReplicaId, long> _missingLogEndOffsets = new();
 
     /// <summary>
     /// Every open log of this broker, including those of replicas that are not running. Any log may be closed at any moment, because its replica
@@ -36,7 +36,7 @@ public sealed class ReplicaLogs(
     internal void Load(int threads)
     {
         var missingLogs = new LoadedLogs(metadata, directories, logger).Load(threads);
-        _missing = new(missingLogs);
+        _missingLogEndOffsets = new(missingLogs);
     }
 
     /// <summary>Null where the replica has no log, or the metadata does not know its topic.</summary>
@@ -62,8 +62,8 @@ public sealed class ReplicaLogs(
         var assignedDirectory = topic.Find(id.Partition)?.DirectoryOf(metadata.BrokerId) ?? DirectoryIds.Unassigned;
         var partition = new TopicPartition(topic.Name, id.Partition);
         var log = directories.Find(partition, id.TopicId)
-            ?? directories.Open(partition, id.TopicId, metadata.SettingsOf(partition), assignedDirectory, Avoided(image));
-        if (_missing.TryRemove(id, out var expectedEndOffset))
+            ?? directories.Open(partition, id.TopicId, metadata.SettingsOf(partition), assignedDirectory, GetDirectoriesToAvoid(image));
+        if (_missingLogEndOffsets.TryRemove(id, out var expectedEndOffset))
         {
             log.MarkIncomplete(expectedEndOffset);
         }
@@ -72,7 +72,7 @@ public sealed class ReplicaLogs(
     }
 
     /// <summary>The directories that get a new replica only if no other directory is left.</summary>
-    private HashSet<string> Avoided(MetadataImage image)
+    private HashSet<string> GetDirectoriesToAvoid(MetadataImage image)
     {
         if (directories.All.Length == 1)
         {
@@ -125,13 +125,13 @@ public sealed class ReplicaLogs(
 
     /// <summary>Makes all that the log holds now durable.</summary>
     /// <returns><inheritdoc cref="Flusher.FlushAsync" path="/returns"/></returns>
-    public Task FlushAsync(Log log) => FlusherOf(log).FlushAsync(log);
+    public Task FlushAsync(Log log) => GetFlusher(log).FlushAsync(log);
 
     /// <summary>Makes the records that the log holds now durable, ahead of other flushes.</summary>
     /// <returns><inheritdoc cref="Flusher.FlushAsync" path="/returns"/></returns>
-    public Task FlushRecordsAsync(Log log) => FlusherOf(log).FlushRecordsAsync(log);
+    public Task FlushRecordsAsync(Log log) => GetFlusher(log).FlushRecordsAsync(log);
 
-    private Flusher FlusherOf(Log log) => _flushers[Path.GetDirectoryName(log.Folder)!];
+    private Flusher GetFlusher(Log log) => _flushers[Path.GetDirectoryName(log.Folder)!];
 
     /// <inheritdoc cref="Log.AdoptPurgedOffset"/>
     public Task AdoptPurgedOffsetAsync(Log log, long ofLeader) => directories.RunAsync(() => log.AdoptPurgedOffset(ofLeader));
@@ -145,7 +145,7 @@ public sealed class ReplicaLogs(
     public Task TruncateAsync(Log log, Action<Log> truncation)
     {
         var task = new Task(() => TruncateDurably(log, truncation), TaskCreationOptions.RunContinuationsAsynchronously);
-        if (!_truncating.Enqueue(task.RunSynchronously))
+        if (!_truncationThread.Enqueue(task.RunSynchronously))
         {
             throw new InvalidOperationException("The node is stopping, and truncates no more logs.");
         }
@@ -235,7 +235,7 @@ public sealed class ReplicaLogs(
     public void Dispose()
     {
         directories.StopThreads();
-        _truncating.Dispose();
+        _truncationThread.Dispose();
         foreach (var flusher in _flushers.Values)
         {
             flusher.Dispose();

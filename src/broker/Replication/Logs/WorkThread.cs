@@ -8,13 +8,13 @@ namespace Milena.Replication;
 internal sealed class WorkThread : IDisposable
 {
     private readonly object _gate = new();
-    private readonly Queue<Action> _due = new();
+    private readonly Queue<Action> _queue = new();
     private readonly Thread _thread;
     private bool _isStopping;
 
     public WorkThread(string name)
     {
-        _thread = new Thread(Run) { IsBackground = true, Name = name };
+        _thread = new Thread(RunQueuedActions) { IsBackground = true, Name = name };
         _thread.Start();
     }
 
@@ -28,7 +28,7 @@ internal sealed class WorkThread : IDisposable
                 return false;
             }
 
-            _due.Enqueue(action);
+            _queue.Enqueue(action);
             Monitor.Pulse(_gate);
             return true;
         }
@@ -46,25 +46,25 @@ internal sealed class WorkThread : IDisposable
         _thread.Join();
     }
 
-    private void Run()
+    private void RunQueuedActions()
     {
-        while (Next() is { } action)
+        while (WaitForNextAction() is { } action)
         {
             action();
         }
     }
 
     /// <returns>Null when the node is stopping and nothing is left.</returns>
-    private Action? Next()
+    private Action? WaitForNextAction()
     {
         lock (_gate)
         {
-            while (_due.Count == 0 && !_isStopping)
+            while (_queue.Count == 0 && !_isStopping)
             {
                 Monitor.Wait(_gate);
             }
 
-            return _due.TryDequeue(out var action) ? action : null;
+            return _queue.TryDequeue(out var action) ? action : null;
         }
     }
 }

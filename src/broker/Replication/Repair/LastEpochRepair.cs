@@ -17,14 +17,14 @@ internal sealed class LastEpochRepair(
     /// <summary>Gives the last batch the epoch that another replica has for it. If none has it, an impossible epoch becomes the leader's.</summary>
     /// <param name="givesUp">Whether a replica that cannot be read counts as not having the batch.</param>
     /// <returns>False if the takeover has to try again.</returns>
-    public async Task<bool> CorrectOwnAsync(List<PeerLog> peers, bool givesUp)
+    public async Task<bool> CorrectLocalEpochAsync(List<PeerLog> peers, bool givesUp)
     {
         if (log.LeaderEpochs.Starts is not [.., var lastEpoch] || IsEpochTrusted(lastEpoch, peers))
         {
             return true;
         }
 
-        var batch = await repairs.OnDiskAsync(() => Read(lastEpoch.StartOffset).Batch).ConfigureAwait(false);
+        var batch = await repairs.RunOnDiskThreadAsync(() => ReadLocalBatch(lastEpoch.StartOffset).Batch).ConfigureAwait(false);
         if (batch is null || RecordBatchHeader.TryRead(batch, out var header) != ErrorCode.None)
         {
             return true;
@@ -49,7 +49,7 @@ internal sealed class LastEpochRepair(
         }
 
         // A truncation also removes damage right before the batch. Appending the batch again would leave a gap that looks like compaction.
-        var followsDamage = await repairs.OnDiskAsync(() => Read(header.BaseOffset - 1).Error == ErrorCode.CorruptMessage).ConfigureAwait(false);
+        var followsDamage = await repairs.RunOnDiskThreadAsync(() => ReadLocalBatch(header.BaseOffset - 1).Error == ErrorCode.CorruptMessage).ConfigureAwait(false);
         if (followsDamage && confirmedEpochs.Count == 0)
         {
             // Only another replica's copy can replace the batch, so wait for those that are starting.
@@ -64,14 +64,14 @@ internal sealed class LastEpochRepair(
             writableLog.TruncateTo(header.BaseOffset);
             if (!followsDamage)
             {
-                Append(writableLog, batch);
+                AppendBatchOrThrow(writableLog, batch);
             }
         }).ConfigureAwait(false);
     }
 
     /// <summary>Copies a batch with an impossible epoch that continues this log, as it may be the last copy. It gets the leader's epoch.</summary>
     /// <returns>False if the takeover has to try again.</returns>
-    public async Task<bool> CopyRaisedAsync(List<PeerLog> peers)
+    public async Task<bool> CopyBatchWithRaisedEpochAsync(List<PeerLog> peers)
     {
         var end = log.LogEndOffset;
         var source = peers.Find(peer => ContinuesWithRaisedEpoch(peer, end));
@@ -94,7 +94,7 @@ internal sealed class LastEpochRepair(
 
         var batch = peerLog.Batches[..header.SizeInBytes].ToArray();
         RecordBatchHeader.SetLeaderEpoch(batch, leaderEpoch);
-        return await change(writableLog => Append(writableLog, batch)).ConfigureAwait(false);
+        return await change(writableLog => AppendBatchOrThrow(writableLog, batch)).ConfigureAwait(false);
     }
 
     private bool IsEpochTrusted(EpochStart start, List<PeerLog> peers)
@@ -145,7 +145,7 @@ internal sealed class LastEpochRepair(
         return validPart.EndOffset == end && validPart.CommonEndOffset(log) >= end;
     }
 
-    private static void Append(Log log, byte[] batch)
+    private static void AppendBatchOrThrow(Log log, byte[] batch)
     {
         var result = log.AppendAsFollower(batch);
         if (result.Error != ErrorCode.None)
@@ -154,7 +154,7 @@ internal sealed class LastEpochRepair(
         }
     }
 
-    private (byte[]? Batch, ErrorCode Error) Read(long offset)
+    private (byte[]? Batch, ErrorCode Error) ReadLocalBatch(long offset)
     {
         using var slice = log.Read(offset, log.LogEndOffset, maxBytes: 1, atLeastOneBatch: true, out var info);
         return (slice?.ToArray(), info.Error);

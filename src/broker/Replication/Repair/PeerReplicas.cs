@@ -70,7 +70,7 @@ internal sealed class PeerReplicas(ReplicaMetadata metadata, ReplicationSettings
             {
                 List<ReadReplicaRequest> requests = [];
                 // The sender takes this lock before it reads the list, so it sees the request that is added below.
-                var sending = Task.Run(() => SendInTurnAsync(brokerId, link, requests, cancellationToken), CancellationToken.None);
+                var sending = Task.Run(() => SendWhenLinkIsFreeAsync(brokerId, link, requests, cancellationToken), CancellationToken.None);
                 batch = new Batch(requests, sending);
                 if (canBePipelined)
                 {
@@ -86,7 +86,7 @@ internal sealed class PeerReplicas(ReplicaMetadata metadata, ReplicationSettings
         return responses[index];
     }
 
-    private async Task<PeerResponse[]> SendInTurnAsync(
+    private async Task<PeerResponse[]> SendWhenLinkIsFreeAsync(
         int brokerId, Link link, List<ReadReplicaRequest> requests, CancellationToken cancellationToken)
     {
         Interlocked.Increment(ref link.Users);
@@ -103,7 +103,7 @@ internal sealed class PeerReplicas(ReplicaMetadata metadata, ReplicationSettings
                 return [.. requests.Select(_ => failure.Response)];
             }
 
-            return await SendAsync(brokerId, link, requests, cancellationToken).ConfigureAwait(false);
+            return await SendBatchAsync(brokerId, link, requests, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
@@ -117,7 +117,7 @@ internal sealed class PeerReplicas(ReplicaMetadata metadata, ReplicationSettings
         }
     }
 
-    private async Task<PeerResponse[]> SendAsync(int brokerId, Link link, List<ReadReplicaRequest> requests, CancellationToken cancellationToken)
+    private async Task<PeerResponse[]> SendBatchAsync(int brokerId, Link link, List<ReadReplicaRequest> requests, CancellationToken cancellationToken)
     {
         if (metadata.BrokerOf(brokerId) is not { } broker || broker.EndPoint(settings.ListenerName) is not { } endPoint)
         {
@@ -129,7 +129,7 @@ internal sealed class PeerReplicas(ReplicaMetadata metadata, ReplicationSettings
             link.Connection ??= await connector.ConnectAsync(brokerId, endPoint, settings.SocketTimeout, cancellationToken).ConfigureAwait(false);
             var responses = await link.Connection
                 .RequestAllAsync<ReadReplicaResponse>(ApiKey.ReadReplica, requests, settings.SocketTimeout, cancellationToken).ConfigureAwait(false);
-            return [.. requests.Zip(responses, (request, response) => ResponseOf(broker, request, response))];
+            return [.. requests.Zip(responses, (request, response) => ToPeerResponse(broker, request, response))];
         }
         catch (Exception e) when (e is IOException or TimeoutException or InvalidDataException)
         {
@@ -165,7 +165,7 @@ internal sealed class PeerReplicas(ReplicaMetadata metadata, ReplicationSettings
         return current.Fenced && current.Epoch == broker.Epoch;
     }
 
-    private PeerResponse ResponseOf(BrokerRegistration broker, ReadReplicaRequest request, ReadReplicaResponse response)
+    private PeerResponse ToPeerResponse(BrokerRegistration broker, ReadReplicaRequest request, ReadReplicaResponse response)
     {
         if (response.ErrorCode != ErrorCode.None)
         {

@@ -29,13 +29,13 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
 
     public async Task RunAsync()
     {
-        if (takeover is not null && !await CatchUpAsync(takeover).ConfigureAwait(false))
+        if (takeover is not null && !await TryCatchUpWithPeersAsync(takeover).ConfigureAwait(false))
         {
             return;
         }
 
         CaughtUpInEpoch = takeover?.LeaderEpoch;
-        await repairs.OnDiskAsync(CheckSuspects).ConfigureAwait(false);
+        await repairs.RunOnDiskThreadAsync(CheckSuspectSegments).ConfigureAwait(false);
         if (_log.Damage.Any())
         {
             replica.Actor.Tell(ReplicaActor.DamageConfirmed.Instance, ActorRefs.NoSender);
@@ -45,7 +45,7 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         var segment = FindNextDamagedSegment(after: NoSegment);
         while (segment != NoSegment)
         {
-            await RepairAsync(segment).ConfigureAwait(false);
+            await RepairSegmentAsync(segment).ConfigureAwait(false);
             segment = FindNextDamagedSegment(after: segment);
         }
     }
@@ -53,7 +53,7 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
     private long FindNextDamagedSegment(long after) =>
         _log.DamagedSegments.FirstOrDefault(baseOffset => baseOffset > after, NoSegment);
 
-    private bool CheckSuspects()
+    private bool CheckSuspectSegments()
     {
         _log.CheckSuspects(repairs.Stopping);
         return true;
@@ -61,7 +61,7 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
 
     /// <summary>Copies what the most advanced replica has beyond this log's end. If this log had lost it, followers would now truncate it.</summary>
     /// <returns>False while a replica that may have more has not responded.</returns>
-    private async Task<bool> CatchUpAsync(Takeover terms)
+    private async Task<bool> TryCatchUpWithPeersAsync(Takeover terms)
     {
         var responses = await QueryPeersAsync(terms.LeaderEpoch).ConfigureAwait(false);
         HasMetStartingPeer = responses.Any(response => response.IsStarting);
@@ -76,11 +76,11 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         var reportedLogs = responses.Select(response => response.Log).OfType<PeerLog>().ToList();
         var peers = reportedLogs.ConvertAll(peer => peer.UpToEpoch(terms.LeaderEpoch));
         var epochRepair = new LastEpochRepair(
-            repairs, _log, terms.LeaderEpoch, (broker, offset) => ReadAsync(broker, terms.LeaderEpoch, offset),
-            change => ChangeAsync(change, terms.LeaderEpoch));
+            repairs, _log, terms.LeaderEpoch, (broker, offset) => ReadPeerLogAsync(broker, terms.LeaderEpoch, offset),
+            change => TryChangeLogAsync(change, terms.LeaderEpoch));
         if (otherBrokers.Count > 0)
         {
-            var isEpochChecked = await epochRepair.CorrectOwnAsync(peers, givesUp).ConfigureAwait(false);
+            var isEpochChecked = await epochRepair.CorrectLocalEpochAsync(peers, givesUp).ConfigureAwait(false);
             if (!isEpochChecked)
             {
                 return false;
@@ -92,7 +92,7 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
             return false;
         }
 
-        var isRaisedEpochHandled = await epochRepair.CopyRaisedAsync(reportedLogs).ConfigureAwait(false);
+        var isRaisedEpochHandled = await epochRepair.CopyBatchWithRaisedEpochAsync(reportedLogs).ConfigureAwait(false);
         if (!isRaisedEpochHandled && !givesUp)
         {
             return false;
@@ -106,7 +106,7 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
     {
         // As in Raft, the log with the latest epoch, and the longest of those, has all committed records.
         var peersAhead = peers
-            .Where(ContinuesLog)
+            .Where(IsContinuationOfLocalLog)
             .OrderByDescending(peer => peer.LastEpoch)
             .ThenByDescending(peer => peer.EndOffset)
             .ToList();
@@ -114,7 +114,7 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         var expectedEnd = _log.ExpectedEndOffset;
         foreach (var peer in peersAhead.TakeWhile(peer => peer.LastEpoch == peersAhead[0].LastEpoch))
         {
-            if (await CopyEndAsync(peer, terms.LeaderEpoch).ConfigureAwait(false))
+            if (await TryCopyMissingEndAsync(peer, terms.LeaderEpoch).ConfigureAwait(false))
             {
                 repairs.OnCaughtUp(replica, peer.BrokerId, initialEnd);
             }
@@ -133,13 +133,13 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
     private async Task<bool> TrySkipLostOffsetsAsync(PeerResponse[] responses, Takeover terms)
     {
         // What no other replica had was not committed, unless one replica was enough for that, or all have lost it in a power cut.
-        var wasUncommitted = IsEnoughToJudge(responses) && !_log.HasLostCommittedEnd;
-        if (ReplicaRepairs.LostEndOf(_log) is not { } lost || wasUncommitted || !terms.KeepsOffsets)
+        var wasUncommitted = CanProveUncommitted(responses) && !_log.HasLostCommittedEnd;
+        if (ReplicaRepairs.FindLostEnd(_log) is not { } lost || wasUncommitted || !terms.KeepsOffsets)
         {
             return true;
         }
 
-        if (!await ChangeAsync(log => log.SkipTo(lost.To, terms.LeaderEpoch), terms.LeaderEpoch).ConfigureAwait(false))
+        if (!await TryChangeLogAsync(log => log.SkipTo(lost.To, terms.LeaderEpoch), terms.LeaderEpoch).ConfigureAwait(false))
         {
             return false;
         }
@@ -149,10 +149,10 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
     }
 
     /// <summary>Whether a record that none of the responses shows cannot have been committed.</summary>
-    private bool IsEnoughToJudge(PeerResponse[] responses) =>
+    private bool CanProveUncommitted(PeerResponse[] responses) =>
         takeover is { MinInSyncReplicas: > 1 } && responses.Length > 0 && responses.All(response => response.Log is not null);
 
-    private bool ContinuesLog(PeerLog peer)
+    private bool IsContinuationOfLocalLog(PeerLog peer)
     {
         var isAhead = peer.EndOffset > _log.LogEndOffset && peer.LastEpoch >= (_log.LeaderEpochs.Latest ?? 0);
         if (!isAhead)
@@ -165,21 +165,21 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
     }
 
     /// <returns>Whether anything was copied.</returns>
-    private async Task<bool> CopyEndAsync(PeerLog peer, int leaderEpoch)
+    private async Task<bool> TryCopyMissingEndAsync(PeerLog peer, int leaderEpoch)
     {
         var hasCopied = false;
         while (_log.LogEndOffset < peer.EndOffset)
         {
             var copiesAll = peer.StartOffset > _log.LogEndOffset || _log.HasMissedTombstones(peer.PurgedOffset);
             var offset = copiesAll ? peer.StartOffset : _log.LogEndOffset;
-            var fetched = await ReadAsync(peer.BrokerId, leaderEpoch, offset).ConfigureAwait(false);
+            var fetched = await ReadPeerLogAsync(peer.BrokerId, leaderEpoch, offset).ConfigureAwait(false);
             if (fetched is null || fetched.Batches.IsEmpty || fetched.PurgedOffset != peer.PurgedOffset)
             {
                 break;
             }
 
             var isAppended = false;
-            await ChangeAsync(log => isAppended = Append(log, fetched, offset, copiesAll, leaderEpoch), leaderEpoch)
+            await TryChangeLogAsync(log => isAppended = TryAppendPeerBatches(log, fetched, offset, copiesAll, leaderEpoch), leaderEpoch)
                 .ConfigureAwait(false);
             if (!isAppended)
             {
@@ -192,7 +192,7 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         return hasCopied;
     }
 
-    private static bool Append(Log log, PeerLog fetched, long offset, bool copiesAll, int leaderEpoch)
+    private static bool TryAppendPeerBatches(Log log, PeerLog fetched, long offset, bool copiesAll, int leaderEpoch)
     {
         if (RecordBatchHeader.TryRead(fetched.Batches.Span, out var first) != ErrorCode.None)
         {
@@ -229,10 +229,10 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         return true;
     }
 
-    private async Task RepairAsync(long segment)
+    private async Task RepairSegmentAsync(long segment)
     {
         var isActiveSegment = _log.NextSegmentBase(segment) is null;
-        if (isActiveSegment && !await ChangeAsync(log => log.Roll()).ConfigureAwait(false))
+        if (isActiveSegment && !await TryChangeLogAsync(log => log.Roll()).ConfigureAwait(false))
         {
             return;
         }
@@ -240,7 +240,7 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         var end = _log.NextSegmentBase(segment);
         if (_log.Damage.FirstOrDefault(range => range.From >= segment && range.From < end) is not { } damage)
         {
-            await RestoreAsync(segment, sources: [], copiesAll: false, givesUp: false).ConfigureAwait(false);
+            await TryRestoreSegmentAsync(segment, sources: [], copiesAll: false, givesUp: false).ConfigureAwait(false);
             return;
         }
 
@@ -248,7 +248,7 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         var peers = responses.Select(response => response.Log).OfType<PeerLog>().ToList();
         var isCompacted = peers.Select(peer => peer.PurgedOffset).Append(_log.CompactedOffset).Max() > segment;
         var haveAllResponded = peers.Count == responses.Length;
-        if (haveAllResponded && await TryDropAsync(damage, peers, isCompacted, IsEnoughToJudge(responses)).ConfigureAwait(false))
+        if (haveAllResponded && await TryDropDamagedRangeAsync(damage, peers, isCompacted, CanProveUncommitted(responses)).ConfigureAwait(false))
         {
             return;
         }
@@ -257,7 +257,7 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         var sourceGroups = isCompacted ? peers.Select(peer => new List<PeerLog> { peer }) : [peers];
         foreach (var sources in sourceGroups)
         {
-            if (sources.Count > 0 && await RestoreAsync(segment, sources, copiesAll: isCompacted, givesUp: false).ConfigureAwait(false))
+            if (sources.Count > 0 && await TryRestoreSegmentAsync(segment, sources, copiesAll: isCompacted, givesUp: false).ConfigureAwait(false))
             {
                 return;
             }
@@ -266,19 +266,19 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         if (repairs.AcceptsLoss(replica.TopicPartition))
         {
             var usableSources = isCompacted ? [] : peers;
-            await RestoreAsync(segment, usableSources, copiesAll: false, givesUp: true).ConfigureAwait(false);
+            await TryRestoreSegmentAsync(segment, usableSources, copiesAll: false, givesUp: true).ConfigureAwait(false);
         }
     }
 
     /// <summary>Removes a damaged range that the partition does not need any more.</summary>
     /// <param name="peers">All other replicas.</param>
-    private async Task<bool> TryDropAsync(DamagedRange damage, List<PeerLog> peers, bool isCompacted, bool canProveUncommitted)
+    private async Task<bool> TryDropDamagedRangeAsync(DamagedRange damage, List<PeerLog> peers, bool isCompacted, bool canProveUncommitted)
     {
         if (peers.Count == 0)
         {
             // Operators delete the oldest files to free a disk. Consumers must not be held at a range that is gone altogether.
             var isFirstSegmentGone = _log.HasLostFirstSegment && damage.From == _log.FirstSegmentOffset;
-            if (!isFirstSegmentGone || !await ChangeAsync(log => log.AdvanceLogStartOffset(damage.To)).ConfigureAwait(false))
+            if (!isFirstSegmentGone || !await TryChangeLogAsync(log => log.AdvanceLogStartOffset(damage.To)).ConfigureAwait(false))
             {
                 return false;
             }
@@ -292,7 +292,7 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         var neededFrom = isCompacted ? 0 : damage.From;
         if (peersStart > Math.Max(neededFrom, _log.LogStartOffset) && peersStart <= _log.HighWatermark)
         {
-            return await ChangeAsync(log => log.AdvanceLogStartOffset(peersStart)).ConfigureAwait(false);
+            return await TryChangeLogAsync(log => log.AdvanceLogStartOffset(peersStart)).ConfigureAwait(false);
         }
 
         // No follower ever had the range, so nothing from there on was committed. Followers could never get past it.
@@ -301,15 +301,15 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
             && peers.TrueForAll(peer => peer.EndOffset <= damage.From);
         if (isUncommitted)
         {
-            return await ChangeAsync(log => log.TruncateTo(damage.From), takeover!.LeaderEpoch).ConfigureAwait(false);
+            return await TryChangeLogAsync(log => log.TruncateTo(damage.From), takeover!.LeaderEpoch).ConfigureAwait(false);
         }
 
         return false;
     }
 
-    private async Task<bool> RestoreAsync(long segment, List<PeerLog> sources, bool copiesAll, bool givesUp)
+    private async Task<bool> TryRestoreSegmentAsync(long segment, List<PeerLog> sources, bool copiesAll, bool givesUp)
     {
-        var restore = await repairs.OnDiskAsync(() => _log.BeginRestore(segment, copiesAll)).ConfigureAwait(false);
+        var restore = await repairs.RunOnDiskThreadAsync(() => _log.BeginRestore(segment, copiesAll)).ConfigureAwait(false);
         if (restore is null)
         {
             return false;
@@ -317,9 +317,9 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
 
         using (restore)
         {
-            while (await repairs.OnDiskAsync(restore.MoveToMissing).ConfigureAwait(false))
+            while (await repairs.RunOnDiskThreadAsync(restore.MoveToMissing).ConfigureAwait(false))
             {
-                if (await TryFillAsync(restore, sources).ConfigureAwait(false))
+                if (await TryFillGapFromPeersAsync(restore, sources).ConfigureAwait(false))
                 {
                     continue;
                 }
@@ -334,7 +334,7 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
 
             var isInstalled = false;
             var purgedOffset = copiesAll ? sources[0].PurgedOffset : 0;
-            await ChangeAsync(log => isInstalled = log.TryInstall(restore, purgedOffset)).ConfigureAwait(false);
+            await TryChangeLogAsync(log => isInstalled = log.TryInstall(restore, purgedOffset)).ConfigureAwait(false);
             if (isInstalled)
             {
                 repairs.OnRepaired(replica, segment);
@@ -348,18 +348,18 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
         }
     }
 
-    private async Task<bool> TryFillAsync(LogRestore restore, List<PeerLog> sources)
+    private async Task<bool> TryFillGapFromPeersAsync(LogRestore restore, List<PeerLog> sources)
     {
         foreach (var source in sources)
         {
-            var fetched = await ReadAsync(source.BrokerId, leaderEpoch: -1, restore.MissingFrom).ConfigureAwait(false);
+            var fetched = await ReadPeerLogAsync(source.BrokerId, leaderEpoch: -1, restore.MissingFrom).ConfigureAwait(false);
             // If the source has removed tombstones since the restore began, its batches no longer fit those that were written.
             if (fetched is null || fetched.PurgedOffset != source.PurgedOffset)
             {
                 continue;
             }
 
-            var isAdded = await repairs.OnDiskAsync(() => restore.Add(fetched.Batches.Span, fetched.CommonEndOffset(_log)))
+            var isAdded = await repairs.RunOnDiskThreadAsync(() => restore.Add(fetched.Batches.Span, fetched.CommonEndOffset(_log)))
                 .ConfigureAwait(false);
             if (isAdded)
             {
@@ -373,10 +373,10 @@ internal sealed class RepairAttempt(ReplicaRepairs repairs, Replica replica, IRe
     private Task<PeerResponse[]> QueryPeersAsync(int leaderEpoch) =>
         Task.WhenAll(otherBrokers.Select(broker => repairs.Peers.ReadAsync(broker, replica.Id, leaderEpoch, offset: -1, repairs.Stopping)));
 
-    private async Task<PeerLog?> ReadAsync(int broker, int leaderEpoch, long offset) =>
+    private async Task<PeerLog?> ReadPeerLogAsync(int broker, int leaderEpoch, long offset) =>
         (await repairs.Peers.ReadAsync(broker, replica.Id, leaderEpoch, offset, repairs.Stopping).ConfigureAwait(false)).Log;
 
-    private async Task<bool> ChangeAsync(Action<Log> change, int? takeoverEpoch = null)
+    private async Task<bool> TryChangeLogAsync(Action<Log> change, int? takeoverEpoch = null)
     {
         var reply = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         replica.Actor.Tell(new ReplicaActor.ChangeLog(_log, change, takeoverEpoch, reply), ActorRefs.NoSender);

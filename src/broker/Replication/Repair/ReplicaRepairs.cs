@@ -25,8 +25,8 @@ public sealed class ReplicaRepairs : IDisposable
     private readonly ILogger _logger;
     private readonly WorkThread _thread = new("milena.repair");
     private readonly CancellationTokenSource _stopping = new();
-    private readonly ConcurrentQueue<(ReplicaId Id, DamagedRange Range)> _lost = new();
-    private long _repaired;
+    private readonly ConcurrentQueue<(ReplicaId Id, DamagedRange Range)> _lostRanges = new();
+    private long _repairedSegmentCount;
 
     internal ReplicaRepairs(
         RepairSettings settings, ReplicaMetadata metadata, ReplicaDirectory replicas, ReplicaLogs logs, PeerReplicas peers, TimeProvider time,
@@ -47,15 +47,15 @@ public sealed class ReplicaRepairs : IDisposable
     public LogScrubber Scrubber { get; }
 
     /// <summary>How many segments were replaced since the start.</summary>
-    public long Repaired => Interlocked.Read(ref _repaired);
+    public long Repaired => Interlocked.Read(ref _repairedSegmentCount);
 
     /// <summary>What is damaged now, and what was given up since the start.</summary>
     public IEnumerable<ReplicaDamage> Damage
     {
         get
         {
-            var damaged = _replicas.All.SelectMany(replica => DamageOf(replica.Log), (replica, range) => (replica.Id, Range: range, IsLost: false));
-            var lost = _lost.Select(entry => (entry.Id, entry.Range, IsLost: true));
+            var damaged = _replicas.All.SelectMany(replica => GetDamagedRanges(replica.Log), (replica, range) => (replica.Id, Range: range, IsLost: false));
+            var lost = _lostRanges.Select(entry => (entry.Id, entry.Range, IsLost: true));
             foreach (var (id, range, isLost) in damaged.Concat(lost))
             {
                 if (_metadata.PartitionOf(id) is { } partition)
@@ -84,7 +84,7 @@ public sealed class ReplicaRepairs : IDisposable
     internal bool AcceptsLoss(TopicPartition partition) => _settings.AcceptsLoss.Contains(partition);
 
     /// <summary>Runs blocking disk work. One thread does it for all replicas, so that repairs leave the disk to clients.</summary>
-    internal Task<T> OnDiskAsync<T>(Func<T> work)
+    internal Task<T> RunOnDiskThreadAsync<T>(Func<T> work)
     {
         var task = new Task<T>(work, TaskCreationOptions.RunContinuationsAsynchronously);
         var isQueued = _thread.Enqueue(task.RunSynchronously);
@@ -93,7 +93,7 @@ public sealed class ReplicaRepairs : IDisposable
 
     internal void OnRepaired(Replica replica, long baseOffset)
     {
-        Interlocked.Increment(ref _repaired);
+        Interlocked.Increment(ref _repairedSegmentCount);
         ReplicationEvents.Repaired(_logger, replica.TopicPartition, baseOffset);
     }
 
@@ -102,12 +102,12 @@ public sealed class ReplicaRepairs : IDisposable
 
     internal void OnLost(Replica replica, DamagedRange range)
     {
-        _lost.Enqueue((replica.Id, range));
+        _lostRanges.Enqueue((replica.Id, range));
         ReplicationEvents.RecordsLost(_logger, replica.TopicPartition, range.From, range.To - 1, range.Reason);
     }
 
     /// <summary>The range at its end that a log is known to have lost; null if there is none.</summary>
-    internal static DamagedRange? LostEndOf(Log log)
+    internal static DamagedRange? FindLostEnd(Log log)
     {
         var expectedEnd = log.ExpectedEndOffset;
         var end = log.LogEndOffset;
@@ -119,5 +119,5 @@ public sealed class ReplicaRepairs : IDisposable
         return new DamagedRange(end, expectedEnd, $"the files in {log.Folder} end early or are gone");
     }
 
-    private static IEnumerable<DamagedRange> DamageOf(Log log) => LostEndOf(log) is { } lostEnd ? log.Damage.Append(lostEnd) : log.Damage;
+    private static IEnumerable<DamagedRange> GetDamagedRanges(Log log) => FindLostEnd(log) is { } lostEnd ? log.Damage.Append(lostEnd) : log.Damage;
 }

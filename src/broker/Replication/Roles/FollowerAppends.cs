@@ -24,7 +24,7 @@ internal sealed class FollowerAppends(
 
     public void OnAppendFetched(AppendFetched fetched)
     {
-        if (ResultIfStale(fetched.At) is { } stale)
+        if (GetResultIfStale(fetched.At) is { } stale)
         {
             fetched.Reply.SetResult(stale);
             return;
@@ -32,7 +32,7 @@ internal sealed class FollowerAppends(
 
         try
         {
-            Reply(fetched.Reply, Append(fetched));
+            ReplyToFetcher(fetched.Reply, AppendFetchedBatches(fetched));
         }
         catch (LogIOException e)
         {
@@ -40,13 +40,13 @@ internal sealed class FollowerAppends(
         }
     }
 
-    public Task OnTruncateAsync(Truncate truncate) => ChangeLogAsync(truncate.At, truncate.Reply, () =>
+    public Task OnTruncateAsync(Truncate truncate) => ChangeLogUnlessStaleAsync(truncate.At, truncate.Reply, () =>
     {
-        var offset = Math.Clamp(DivergingOffset(truncate), 0, replica.Log.LogEndOffset);
+        var offset = Math.Clamp(FindDivergingOffset(truncate), 0, replica.Log.LogEndOffset);
         return TruncateToAsync(offset, truncate.At.LeaderEpoch);
     });
 
-    public Task OnStartOverAsync(StartOver start) => ChangeLogAsync(start.At, start.Reply, async () =>
+    public Task OnStartOverAsync(StartOver start) => ChangeLogUnlessStaleAsync(start.At, start.Reply, async () =>
     {
         var leaderStart = start.LeaderLogStartOffset;
         var isOutOfSync = host.Metadata.RegistrationOf(replica.Id) is { } registration
@@ -60,7 +60,7 @@ internal sealed class FollowerAppends(
         }
     });
 
-    public Task OnAdoptPurgedAsync(AdoptPurged adopt) => ChangeLogAsync(adopt.At, adopt.Reply, async () =>
+    public Task OnAdoptPurgedAsync(AdoptPurged adopt) => ChangeLogUnlessStaleAsync(adopt.At, adopt.Reply, async () =>
     {
         if (replica.Log.HasMissedTombstones(adopt.PurgedOffset))
         {
@@ -74,7 +74,7 @@ internal sealed class FollowerAppends(
         host.Fetchers.ReportLogStart(replica);
     });
 
-    private FollowResult Append(AppendFetched fetched)
+    private FollowResult AppendFetchedBatches(AppendFetched fetched)
     {
         var log = replica.Log;
         var batches = fetched.Batches.Span;
@@ -87,7 +87,7 @@ internal sealed class FollowerAppends(
         }
         else if (LacksDiskSpace(batches))
         {
-            FollowOffsets(fetched);
+            AdoptLeaderOffsets(fetched);
             follower.PauseForDiskSpace();
             return default;
         }
@@ -106,7 +106,7 @@ internal sealed class FollowerAppends(
             host.Traffic.CountReplicated(replica.TopicPartition.Topic, batches.Length);
         }
 
-        FollowOffsets(fetched);
+        AdoptLeaderOffsets(fetched);
         host.Logs.FlushIfDue(log);
         follower.FlushIfJoining(fetched.HighWatermark);
         if (log.MustFlush)
@@ -150,13 +150,13 @@ internal sealed class FollowerAppends(
         }
     }
 
-    private void FollowOffsets(AppendFetched fetched)
+    private void AdoptLeaderOffsets(AppendFetched fetched)
     {
         replica.AdvanceHighWatermark(Math.Min(fetched.HighWatermark, replica.Log.LogEndOffset));
         retention.FollowLogStart(Math.Min(fetched.LogStartOffset, replica.HighWatermark));
     }
 
-    private long DivergingOffset(Truncate truncate)
+    private long FindDivergingOffset(Truncate truncate)
     {
         var localEpochEnd = replica.EndOffsetForEpoch(truncate.Epoch);
         if (localEpochEnd == EpochEnd.Unknown)
@@ -212,9 +212,9 @@ internal sealed class FollowerAppends(
         }
     }
 
-    private async Task ChangeLogAsync(FetchPosition position, TaskCompletionSource<FollowResult> reply, Func<Task> change)
+    private async Task ChangeLogUnlessStaleAsync(FetchPosition position, TaskCompletionSource<FollowResult> reply, Func<Task> change)
     {
-        if (ResultIfStale(position) is { } stale)
+        if (GetResultIfStale(position) is { } stale)
         {
             reply.SetResult(stale);
             return;
@@ -223,7 +223,7 @@ internal sealed class FollowerAppends(
         try
         {
             await change();
-            Reply(reply, default);
+            ReplyToFetcher(reply, default);
         }
         catch (LogIOException e)
         {
@@ -232,9 +232,9 @@ internal sealed class FollowerAppends(
     }
 
     /// <returns>Null if the replica still is where the fetch began.</returns>
-    private FollowResult? ResultIfStale(FetchPosition position)
+    private FollowResult? GetResultIfStale(FetchPosition position)
     {
-        if (!role.MayCopyIn(position.LeaderEpoch))
+        if (!role.CanFollowInEpoch(position.LeaderEpoch))
         {
             return new FollowResult(ErrorCode.None, Next: null);
         }
@@ -247,7 +247,7 @@ internal sealed class FollowerAppends(
         return null;
     }
 
-    private void Reply(TaskCompletionSource<FollowResult> reply, FollowResult result)
+    private void ReplyToFetcher(TaskCompletionSource<FollowResult> reply, FollowResult result)
     {
         if (result.Error == ErrorCode.None)
         {

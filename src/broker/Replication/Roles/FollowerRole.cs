@@ -25,10 +25,10 @@ internal sealed class FollowerRole(ReplicaHost host, Replica replica, ReplicaRol
         }
 
         // Within an epoch only the ISR or the settings change, which does not affect following.
-        if (!role.MayCopyIn(registration.LeaderEpoch))
+        if (!role.CanFollowInEpoch(registration.LeaderEpoch))
         {
             role.BecomeFollower(registration.Leader, registration.LeaderEpoch);
-            if (role.FollowsLeader) Fetch(Position, isInSync);
+            if (role.FollowsLeader) StartFetching(Position, isInSync);
         }
 
         // The leader has added this replica to the ISR again, based on an earlier fetch.
@@ -48,7 +48,7 @@ internal sealed class FollowerRole(ReplicaHost host, Replica replica, ReplicaRol
         runSuspended(async () =>
         {
             await host.Logs.FlushAsync(replica.Log);
-            if (replica.Log.Failure is null) Fetch(Position);
+            if (replica.Log.Failure is null) StartFetching(Position);
         });
     }
 
@@ -73,12 +73,12 @@ internal sealed class FollowerRole(ReplicaHost host, Replica replica, ReplicaRol
     /// </summary>
     public void FetchLogStartIfPaused()
     {
-        if (replica.WaitsForDiskSpace && role.FollowsLeader && role.Epoch == _pausedInEpoch) Fetch(Position with { LastEpoch = -1 });
+        if (replica.WaitsForDiskSpace && role.FollowsLeader && role.Epoch == _pausedInEpoch) StartFetching(Position with { LastEpoch = -1 });
     }
 
     public void ResumeWithDiskSpace()
     {
-        if (replica.WaitsForDiskSpace && role.FollowsLeader) Fetch(Position);
+        if (replica.WaitsForDiskSpace && role.FollowsLeader) StartFetching(Position);
         replica.WaitsForDiskSpace = false;
         role.NotifyChanged();
     }
@@ -93,10 +93,10 @@ internal sealed class FollowerRole(ReplicaHost host, Replica replica, ReplicaRol
     {
         if (replica.WaitsForDiskSpace || !role.FollowsLeader) return;
         host.Assignments.WithdrawStepDown(replica.Id);
-        Fetch(Position);
+        StartFetching(Position);
     }
 
-    private void Fetch(FetchPosition position, bool isInSync = false) => host.Fetchers.Follow(replica, replica.Leadership.Leader, position, isInSync);
+    private void StartFetching(FetchPosition position, bool isInSync = false) => host.Fetchers.Follow(replica, replica.Leadership.Leader, position, isInSync);
 
     /// <summary>Asks the controller to remove this replica from the ISR, because producers wait for all in-sync replicas.</summary>
     private void LeaveIsr() => _ = host.Assignments.SubmitAsync(replica.Id, DirectoryIds.NoSpace);

@@ -21,7 +21,7 @@ internal sealed class LeaderAppends(
 
     /// <summary>Neither checked nor written yet, as if they were still in the mailbox.</summary>
     private readonly Queue<Append> _gathered = new();
-    private readonly KeyGuard _keys = new(replica);
+    private readonly KeyGuard _keyGuard = new(replica);
 
     /// <param name="hasMoreMessages">If so, the append waits for those that follow it, to share a write with them.</param>
     public void OnAppend(Append append, bool hasMoreMessages)
@@ -50,18 +50,18 @@ internal sealed class LeaderAppends(
         {
             while (_gathered.TryPeek(out var append))
             {
-                if (MayShareWrite(append) && _keys.TryAdd(append) && run.TryAdd(append.Batch.Span, out var result))
+                if (CanShareWrite(append) && _keyGuard.TryAdd(append) && run.TryAdd(append.Batch.Span, out var result))
                 {
                     appendsInRun.Enqueue((_gathered.Dequeue(), result));
                 }
                 else
                 {
-                    Write(run, appendsInRun);
+                    WriteRun(run, appendsInRun);
                     AppendAlone(_gathered.Dequeue());
                 }
             }
 
-            Write(run, appendsInRun);
+            WriteRun(run, appendsInRun);
         }
         finally
         {
@@ -76,7 +76,7 @@ internal sealed class LeaderAppends(
         while (_gathered.TryDequeue(out var append)) append.Undelivered();
     }
 
-    private bool MayShareWrite(Append append)
+    private bool CanShareWrite(Append append)
     {
         if (append.Origin != AppendOrigin.Client || append.AtOffset is not null)
         {
@@ -88,9 +88,9 @@ internal sealed class LeaderAppends(
             && CheckDiskSpace(append) is null;
     }
 
-    private void Write(AppendRun run, Queue<(Append Append, AppendResult Result)> appendsInRun)
+    private void WriteRun(AppendRun run, Queue<(Append Append, AppendResult Result)> appendsInRun)
     {
-        _keys.OnWritten();
+        _keyGuard.OnWritten();
         if (appendsInRun.Count == 0) return;
         try
         {
@@ -98,12 +98,12 @@ internal sealed class LeaderAppends(
         }
         catch (LogIOException e)
         {
-            while (appendsInRun.TryDequeue(out var failed)) Reject(failed.Append, ErrorCode.KafkaStorageError);
+            while (appendsInRun.TryDequeue(out var failed)) RejectAppend(failed.Append, ErrorCode.KafkaStorageError);
             OnWriteFailed(e);
             return;
         }
 
-        while (appendsInRun.TryDequeue(out var written)) Acknowledge(written.Append, written.Result);
+        while (appendsInRun.TryDequeue(out var written)) AcknowledgeOrEnqueue(written.Append, written.Result);
         leader.OnAppended();
     }
 
@@ -111,7 +111,7 @@ internal sealed class LeaderAppends(
     {
         if (append.Series is { FirstError: not ErrorCode.None } failedSeries)
         {
-            Reject(append, failedSeries.FirstError);
+            RejectAppend(append, failedSeries.FirstError);
             return;
         }
 
@@ -119,29 +119,29 @@ internal sealed class LeaderAppends(
         if (error != ErrorCode.None)
         {
             sequenceGapGrace.Start();
-            Reject(append, error);
+            RejectAppend(append, error);
         }
         else if (sequenceGapGrace.CoversUnknownProducer(append.Batch.Span, replica.Log))
         {
-            Reject(append, ErrorCode.NotLeaderOrFollower);
+            RejectAppend(append, ErrorCode.NotLeaderOrFollower);
         }
         else if (CheckDiskSpace(append) is { } shortage)
         {
             sequenceGapGrace.Start();
-            Reject(append, ErrorCode.KafkaStorageError, shortage);
+            RejectAppend(append, ErrorCode.KafkaStorageError, shortage);
             leader.HandOver();
         }
         else if (append.AtOffset is { } offset && offset != replica.Log.LogEndOffset && !replica.Log.HasAlready(append.Batch.Span))
         {
             AcknowledgeIfStored(append, offset);
         }
-        else if (!_keys.Holds(append))
+        else if (!_keyGuard.IsConditionMet(append))
         {
-            Reject(append, KeyCondition.Changed);
+            RejectAppend(append, KeyCondition.Changed);
         }
         else
         {
-            Write(append);
+            WriteSingleBatch(append);
         }
     }
 
@@ -164,18 +164,18 @@ internal sealed class LeaderAppends(
         }
         catch (LogIOException e)
         {
-            Reject(append, ErrorCode.KafkaStorageError, e.Message);
+            RejectAppend(append, ErrorCode.KafkaStorageError, e.Message);
             return;
         }
 
         var hasStoredBatch = RecordBatchHeader.TryRead(storedHeader[..bytesRead], out var stored) == ErrorCode.None;
         if (hasStoredBatch && IsRetryOf(stored, append.Batch.Span))
         {
-            Acknowledge(append, new AppendResult(ErrorCode.None, offset, stored.LastOffset, log.LogStartOffset, -1, IsDuplicate: true, null));
+            AcknowledgeOrEnqueue(append, new AppendResult(ErrorCode.None, offset, stored.LastOffset, log.LogStartOffset, -1, IsDuplicate: true, null));
         }
         else
         {
-            Reject(
+            RejectAppend(
                 append, ErrorCode.OffsetOutOfRange,
                 $"The batch begins at offset {offset}, and the log ends at {log.LogEndOffset}. Another client may have written to the partition.");
         }
@@ -193,7 +193,7 @@ internal sealed class LeaderAppends(
         return isSameProducer && hasSameOffsets && stored.BaseSequence == sent.BaseSequence;
     }
 
-    private static void Reject(Append append, ErrorCode error, string? message = null)
+    private static void RejectAppend(Append append, ErrorCode error, string? message = null)
     {
         append.Series?.FirstError = error;
         append.Reply.Complete(AppendOutcome.Failed(error, message));
@@ -224,7 +224,7 @@ internal sealed class LeaderAppends(
         return $"{shortage}.";
     }
 
-    private void Write(Append append)
+    private void WriteSingleBatch(Append append)
     {
         AppendResult result;
         try
@@ -233,29 +233,29 @@ internal sealed class LeaderAppends(
         }
         catch (LogIOException e)
         {
-            Reject(append, ErrorCode.KafkaStorageError);
+            RejectAppend(append, ErrorCode.KafkaStorageError);
             OnWriteFailed(e);
             return;
         }
         catch (Exception)
         {
             // A bug. Akka restarts the actor and drops this message, so respond now, or the sender would wait for ever.
-            Reject(append, ErrorCode.UnknownServerError);
+            RejectAppend(append, ErrorCode.UnknownServerError);
             throw;
         }
 
         if (result.Error == ErrorCode.None)
         {
-            Acknowledge(append, result);
+            AcknowledgeOrEnqueue(append, result);
             leader.OnAppended();
         }
         else if (sequenceGapGrace.Covers(result.Error))
         {
-            Reject(append, ErrorCode.NotLeaderOrFollower);
+            RejectAppend(append, ErrorCode.NotLeaderOrFollower);
         }
         else
         {
-            Reject(append, result.Error, result.Message);
+            RejectAppend(append, result.Error, result.Message);
         }
     }
 
@@ -268,7 +268,7 @@ internal sealed class LeaderAppends(
         leader.HandOver();
     }
 
-    private void Acknowledge(Append append, in AppendResult result)
+    private void AcknowledgeOrEnqueue(Append append, in AppendResult result)
     {
         var outcome = new AppendOutcome(ErrorCode.None, result.BaseOffset, result.LogStartOffset, result.LogAppendTimeMs);
         var ownOffset = leader.AdvanceOwnOffset();

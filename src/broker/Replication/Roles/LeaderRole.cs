@@ -40,7 +40,7 @@ internal sealed class LeaderRole(
         _ownOffset = 0;
         var leader = new PartitionLeader(
             replica.Id.BrokerId, registration, minInSyncReplicas, replica.Log.LogEndOffset, replica.HighWatermark, host.NowMs,
-            (long)host.Settings.MaxLag.TotalMilliseconds, host.FollowerBrokers, host.Directory.InterruptedLeadership(replica.Id), AdvanceOwnOffset());
+            (long)host.Settings.MaxLag.TotalMilliseconds, host.FollowerBrokers, host.Directory.FindInterruptedLeadership(replica.Id), AdvanceOwnOffset());
         role.BecomeLeader(leader, prepare: () => PrepareLeadership(leader));
     }
 
@@ -53,14 +53,14 @@ internal sealed class LeaderRole(
 
         foreach (var follower in leader.Isr.Where(id => id != replica.Id.BrokerId))
         {
-            host.Followers.Expect(follower);
+            host.Followers.StartGracePeriod(follower);
         }
 
         replica.PublishFollowers(leader.Followers);
-        CountOwnCopy(leader);
+        UpdateLocalProgress(leader);
 
         // A producer's batch may have been rejected before this broker became leader.
-        var wasInterrupted = host.Directory.InterruptedLeadership(replica.Id) is not null;
+        var wasInterrupted = host.Directory.FindInterruptedLeadership(replica.Id) is not null;
         if (replica.Log.ProducerCount > 0 || wasInterrupted)
         {
             sequenceGapGrace.Start();
@@ -79,7 +79,7 @@ internal sealed class LeaderRole(
             replica.Waiters.Wake();
         }
 
-        CountOwnCopy(leader);
+        UpdateLocalProgress(leader);
     }
 
     /// <returns>The offset below which an append with acks=1 may be acknowledged.</returns>
@@ -93,7 +93,7 @@ internal sealed class LeaderRole(
     /// <summary>The leader's log has a new end.</summary>
     public void OnAppended()
     {
-        CountOwnCopy(role.Leader!);
+        UpdateLocalProgress(role.Leader!);
         replica.AppendWaiters.Wake();
         acks.EnsureTimer();
         host.Logs.FlushIfDue(replica.Log);
@@ -102,7 +102,7 @@ internal sealed class LeaderRole(
     public void OnFlushed()
     {
         _isFlushing = false;
-        if (role.Leader is { } leader) CountOwnCopy(leader);
+        if (role.Leader is { } leader) UpdateLocalProgress(leader);
     }
 
     public void OnFollowerFetched(ReplicaActor.FollowerFetched fetched)
@@ -157,7 +157,7 @@ internal sealed class LeaderRole(
     }
 
     /// <summary>Acknowledges what the leader's own copy allows, and has the rest flushed. One flush runs at a time, and covers all appends.</summary>
-    private void CountOwnCopy(PartitionLeader leader)
+    private void UpdateLocalProgress(PartitionLeader leader)
     {
         var log = replica.Log;
         var ownOffset = AdvanceOwnOffset();

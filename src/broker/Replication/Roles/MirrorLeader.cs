@@ -17,13 +17,13 @@ internal sealed class MirrorLeader(
 
     public void OnAppendMirrored(ReplicaActor.AppendMirrored append)
     {
-        if (!ContinuesSource(append.LeaderEpoch, append.EndOffset))
+        if (!CanAcceptSourceRecords(append.LeaderEpoch, append.EndOffset))
         {
             append.Reply.SetResult(NotMirroring);
             return;
         }
 
-        var outcome = Append(append.Batches.Span);
+        var outcome = AppendSourceBatches(append.Batches.Span);
         append.Reply.SetResult(outcome);
         // The local start of a tiered log must wait until the store has the records.
         if (outcome.Error != ErrorCode.None || replica.Log.Settings.RemoteStorageEnable) return;
@@ -33,13 +33,13 @@ internal sealed class MirrorLeader(
 
     public async Task OnBeginMirroredAsync(ReplicaActor.BeginMirrored begin)
     {
-        if (!ContinuesSource(begin.LeaderEpoch, begin.EndOffset))
+        if (!CanAcceptSourceRecords(begin.LeaderEpoch, begin.EndOffset))
         {
             begin.Reply.SetResult(NotMirroring);
             return;
         }
 
-        var outcome = await BeginAsync(begin.Offset, begin.LeaderEpoch);
+        var outcome = await RestartLogAtAsync(begin.Offset, begin.LeaderEpoch);
         begin.Reply.SetResult(outcome);
     }
 
@@ -71,7 +71,7 @@ internal sealed class MirrorLeader(
     public void AbortTransactionsIfForced()
     {
         if (role.Mirror is not { AbortsTransactions: true }) return;
-        role.WithDisk("open transactions cannot be aborted", () =>
+        role.RunDiskOperation("open transactions cannot be aborted", () =>
         {
             var nowMs = host.RecordTime.GetUtcNow().ToUnixTimeMilliseconds();
             foreach (var producer in OpenTransactions)
@@ -89,7 +89,7 @@ internal sealed class MirrorLeader(
 
     private bool HasOpenTransaction(long producerId) => OpenTransactions.Any(producer => producer.ProducerId == producerId);
 
-    private bool ContinuesSource(int leaderEpoch, long endOffset)
+    private bool CanAcceptSourceRecords(int leaderEpoch, long endOffset)
     {
         var isMirroringInEpoch = role.Leader?.LeaderEpoch == leaderEpoch && role.Mirror is { Follows: true };
         if (!isMirroringInEpoch || replica.Log.LogEndOffset != endOffset || host.Contact.IsLost)
@@ -100,7 +100,7 @@ internal sealed class MirrorLeader(
         return host.Metadata.Current.Mirrors.Find(replica.Id.TopicId) is { IsPaused: false };
     }
 
-    private AppendOutcome Append(Span<byte> batches)
+    private AppendOutcome AppendSourceBatches(Span<byte> batches)
     {
         if (batches.IsEmpty) return default;
         if (role.Leader!.IsUnderMinIsr)
@@ -128,7 +128,7 @@ internal sealed class MirrorLeader(
         return default;
     }
 
-    private async Task<AppendOutcome> BeginAsync(long offset, int leaderEpoch)
+    private async Task<AppendOutcome> RestartLogAtAsync(long offset, int leaderEpoch)
     {
         try
         {

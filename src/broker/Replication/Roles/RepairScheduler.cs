@@ -54,7 +54,7 @@ internal sealed class RepairScheduler(
     {
         var log = replica.Log;
         if (!IsInIsrButMayBeIncomplete(registration)) return;
-        var hasNothingToLearn = registration.Replicas.Length == 1 && ReplicaRepairs.LostEndOf(log) is null && !log.NeedsRepair;
+        var hasNothingToLearn = registration.Replicas.Length == 1 && ReplicaRepairs.FindLostEnd(log) is null && !log.NeedsRepair;
         if (registration.Isr.Length > 1 || registration.LeaderEpoch == 0 || hasNothingToLearn) log.MarkComplete();
     }
 
@@ -91,7 +91,7 @@ internal sealed class RepairScheduler(
             .Where(id => id != replica.Id.BrokerId)
             .OrderBy(id => id != registration.Leader)
             .ToArray();
-        var takeover = PendingTakeover is { } assign ? TermsOf(assign) : null;
+        var takeover = PendingTakeover is { } assign ? CreateTakeover(assign) : null;
         var attempt = new RepairAttempt(host.Repairs, replica, otherBrokers, takeover);
         attempt.RunAsync().PipeTo(
             replica.Actor,
@@ -186,10 +186,10 @@ internal sealed class RepairScheduler(
 
     private bool CanResumeFollower() => !replica.Log.Damage.Any() || _failedAttempts >= MaxAttemptsOutOfSync;
 
-    private Takeover TermsOf(Assign assign) => new(
+    private Takeover CreateTakeover(Assign assign) => new(
         assign.Registration.LeaderEpoch,
         assign.MinInSyncReplicas,
-        WaitsForAll: ReplicaRepairs.LostEndOf(replica.Log) is not null && !AllowsUncleanElection,
+        WaitsForAll: ReplicaRepairs.FindLostEnd(replica.Log) is not null && !AllowsUncleanElection,
         IsOverdue: host.NowMs - _waitingSinceMs > MaxTakeoverWaitMs,
         KeepsOffsets: assign.Mirror is null);
 

@@ -6,7 +6,7 @@ namespace Milena.Replication;
 /// <summary>A replica actor's persistent state: how it is recovered, changed and published as <see cref="Replica.History"/>.</summary>
 internal sealed class ReplicaPersistence(Eventsourced actor, Replica replica, ILoggingAdapter logger)
 {
-    private readonly ReplicaHistory _headAtStart = ReplicaFactJournal.HeadOf(replica.Log);
+    private readonly ReplicaHistory _headAtStart = ReplicaFactJournal.GetCurrentHistory(replica.Log);
 
     /// <summary>The state that events are applied to. Decisions read the published <see cref="Replica.History"/>.</summary>
     private ReplicaHistory _state = ReplicaHistory.Empty;
@@ -17,10 +17,10 @@ internal sealed class ReplicaPersistence(Eventsourced actor, Replica replica, IL
     {
         // A replay does not describe this log if it was empty (the journal did not find the log), or if the previous
         // actor's last write arrived during it. Nothing is published then, so the state starts from the journal's head.
-        var isReplayValid = actor.LastSequenceNr > 0 && ReplicaFactJournal.HeadOf(replica.Log) == _headAtStart;
+        var isReplayValid = actor.LastSequenceNr > 0 && ReplicaFactJournal.GetCurrentHistory(replica.Log) == _headAtStart;
         if (isReplayValid)
         {
-            Publish(_headAtStart);
+            VerifyAndPublishState(_headAtStart);
         }
     }
 
@@ -31,7 +31,7 @@ internal sealed class ReplicaPersistence(Eventsourced actor, Replica replica, IL
         actor.Persist(fact, persisted =>
         {
             Apply(persisted);
-            Publish(ReplicaFactJournal.HeadOf(replica.Log));
+            VerifyAndPublishState(ReplicaFactJournal.GetCurrentHistory(replica.Log));
             then();
         });
     }
@@ -40,7 +40,7 @@ internal sealed class ReplicaPersistence(Eventsourced actor, Replica replica, IL
     public void PersistInBackground(ReplicaFact fact, Action then) => actor.PersistAsync(fact, _ => then());
 
     /// <summary>The files win over a state that contradicts them, because a truncation by wrong epochs would remove committed records.</summary>
-    private void Publish(ReplicaHistory head)
+    private void VerifyAndPublishState(ReplicaHistory head)
     {
         if (_state.LogStartOffset != head.LogStartOffset || !_state.Epochs.Starts.SequenceEqual(head.Epochs.Starts))
         {
@@ -49,6 +49,6 @@ internal sealed class ReplicaPersistence(Eventsourced actor, Replica replica, IL
             _state = head;
         }
 
-        replica.Publish(_state, head);
+        replica.PublishHistory(_state, head);
     }
 }

@@ -37,7 +37,7 @@ internal sealed class ReplicaRetention(
     public void OnMoveLogStart(MoveLogStart move)
     {
         var offset = move.Offset == UpToHighWatermark ? replica.HighWatermark : move.Offset;
-        var error = CheckMove(offset);
+        var error = ValidateLogStartMove(offset);
         if (error != ErrorCode.None)
         {
             move.Reply.SetResult((error, -1));
@@ -95,11 +95,11 @@ internal sealed class ReplicaRetention(
     public void OnFlushedForStart(FlushedForStart flushed)
     {
         _isFlushingForStart = false;
-        if (!role.MayCopyIn(flushed.LeaderEpoch) || replica.Log.RecoveryPoint < flushed.FlushedEnd) return;
-        role.WithDisk("its start cannot be moved", () => MoveStartAsFollower(Math.Min(flushed.Offset, replica.HighWatermark)));
+        if (!role.CanFollowInEpoch(flushed.LeaderEpoch) || replica.Log.RecoveryPoint < flushed.FlushedEnd) return;
+        role.RunDiskOperation("its start cannot be moved", () => MoveStartAsFollower(Math.Min(flushed.Offset, replica.HighWatermark)));
     }
 
-    public void OnApplyRetention() => role.WithDisk("retention failed", () =>
+    public void OnApplyRetention() => role.RunDiskOperation("retention failed", () =>
     {
         var deletedSegments = replica.Log.DeleteExpiredSegments(replica.DeletableTo);
         replica.Log.ExpireProducers();
@@ -113,7 +113,7 @@ internal sealed class ReplicaRetention(
         logger.Info("{0}: retention deleted {1} segments, the log starts at {2}", replica.TopicPartition, deletedSegments, replica.Log.LogStartOffset);
     });
 
-    public void OnDeleteFilesDue() => role.WithDisk("old segments cannot be deleted", () => replica.Log.DeleteFilesDue());
+    public void OnDeleteFilesDue() => role.RunDiskOperation("old segments cannot be deleted", () => replica.Log.DeleteFilesDue());
 
     /// <summary>Changes the log durably on a disk thread, and schedules the deletion of the segments that the change has removed.</summary>
     public async Task TruncateAsync(Action<Log> truncation)
@@ -130,7 +130,7 @@ internal sealed class ReplicaRetention(
         timers.StartSingleTimer(new object(), new DeleteFilesDue(), TimeSpan.FromMilliseconds(delayMs + 1));
     }
 
-    private ErrorCode CheckMove(long offset)
+    private ErrorCode ValidateLogStartMove(long offset)
     {
         if (!role.IsLeader) return replica.CheckLeader(currentLeaderEpoch: -1);
         // The handler rejects the request with the reason, once its metadata and this replica agree.

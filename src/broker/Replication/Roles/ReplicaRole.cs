@@ -48,12 +48,12 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
     public bool FollowsLeader => State == ReplicaState.Follower && replica.Leadership.Leader != PartitionRegistration.NoLeader;
 
     /// <summary>Whether the replica is online and does not lead in this epoch, which is its current one.</summary>
-    public bool MayCopyIn(int leaderEpoch) => !IsLeader && !IsOffline && Epoch == leaderEpoch;
+    public bool CanFollowInEpoch(int leaderEpoch) => !IsLeader && !IsOffline && Epoch == leaderEpoch;
 
     public void BecomeFollower(int leader, int epoch)
     {
         StopLeadingAndFollowing();
-        Enter(ReplicaState.Follower, leader, epoch);
+        EnterState(ReplicaState.Follower, leader, epoch);
         acks.FailAll(ErrorCode.NotLeaderOrFollower);
         WakeAll();
     }
@@ -62,7 +62,7 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
     public void BecomePendingLeader(int epoch)
     {
         StopLeadingAndFollowing();
-        Enter(ReplicaState.PendingLeader, PartitionRegistration.NoLeader, epoch);
+        EnterState(ReplicaState.PendingLeader, PartitionRegistration.NoLeader, epoch);
     }
 
     /// <param name="prepare">Runs when the former role has ended, and before requests can see that this replica leads.</param>
@@ -71,13 +71,13 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
         StopLeadingAndFollowing();
         Leader = leader;
         prepare();
-        Enter(ReplicaState.Leader, replica.Id.BrokerId, leader.LeaderEpoch);
+        EnterState(ReplicaState.Leader, replica.Id.BrokerId, leader.LeaderEpoch);
     }
 
     public void GoOffline()
     {
         StopLeadingAndFollowing();
-        Enter(ReplicaState.Offline, replica.Leadership.Leader, Epoch);
+        EnterState(ReplicaState.Offline, replica.Leadership.Leader, Epoch);
         // The controller elects another leader only if it knows that this replica is in the failed directory.
         host.Moves.ReportDirectory(replica);
         acks.FailAll(ErrorCode.KafkaStorageError);
@@ -114,7 +114,7 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
     }
 
     /// <summary>Runs the action unless the replica is offline. A disk error takes the replica offline.</summary>
-    public void WithDisk(string failure, Action action)
+    public void RunDiskOperation(string failure, Action action)
     {
         if (IsOffline) return;
         try
@@ -155,7 +155,7 @@ internal sealed class ReplicaRole(ReplicaHost host, Replica replica, PendingAcks
         _checkedHighWatermark = IsLeader ? replica.HighWatermark : 0;
     }
 
-    private void Enter(ReplicaState state, int leader, int epoch)
+    private void EnterState(ReplicaState state, int leader, int epoch)
     {
         if (Invariant.Enabled)
         {

@@ -11,7 +11,7 @@ namespace Milena.Replication;
 internal sealed class TierRecovery(ReplicaHost host, Replica replica, ReplicaRole role, ReplicaRetention retention, ILoggingAdapter logger)
 {
     /// <summary>The role that this replica takes when the store has responded.</summary>
-    private Assign? _deferred;
+    private Assign? _deferredAssignment;
     private bool _hasStoreResponded;
 
     /// <remarks>
@@ -32,7 +32,7 @@ internal sealed class TierRecovery(ReplicaHost host, Replica replica, ReplicaRol
 
     public void Begin(Assign assign)
     {
-        _deferred = assign;
+        _deferredAssignment = assign;
         replica.WaitsForStore = true;
         // The role change makes TierMaintenance query the store.
         role.BecomePendingLeader(assign.Registration.LeaderEpoch);
@@ -40,23 +40,23 @@ internal sealed class TierRecovery(ReplicaHost host, Replica replica, ReplicaRol
 
     public void Cancel()
     {
-        _deferred = null;
+        _deferredAssignment = null;
         replica.WaitsForStore = false;
     }
 
     /// <returns>The assignment to take now; null if none waits. An offline replica ignores it.</returns>
     public Assign? OnStoreEnds(long endOffset)
     {
-        if (_deferred is null) return null;
+        if (_deferredAssignment is null) return null;
         _hasStoreResponded = true;
-        if (endOffset <= 0) return _deferred;
+        if (endOffset <= 0) return _deferredAssignment;
         logger.Warning("{0}: there are no records on this disk. The log continues at {1}, after those in tiered storage",
             replica.TopicPartition, endOffset);
-        role.WithDisk("the log cannot continue after tiered storage", () =>
+        role.RunDiskOperation("the log cannot continue after tiered storage", () =>
         {
             replica.Log.TruncateFullyAndStartAt(endOffset);
             retention.ScheduleFileDeletion();
         });
-        return _deferred;
+        return _deferredAssignment;
     }
 }

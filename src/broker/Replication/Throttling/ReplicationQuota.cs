@@ -14,11 +14,11 @@ public sealed class ReplicationQuota(TimeProvider time, int windows, TimeSpan wi
     public const long Unlimited = long.MaxValue;
 
     private readonly Lock _gate = new();
-    private readonly Queue<(long BeganAt, long Bytes)> _past = new();
+    private readonly Queue<(long BeganAt, long Bytes)> _pastWindows = new();
 
     // The current window. Null until the quota is first used, so that the idle time before that gives no credit.
-    private (long BeganAt, long Bytes)? _present;
-    private long _bytes;
+    private (long BeganAt, long Bytes)? _currentWindow;
+    private long _totalBytes;
     private long _bytesPerSecond = Unlimited;
 
     /// <summary>The limit. May be changed at any time.</summary>
@@ -46,8 +46,8 @@ public sealed class ReplicationQuota(TimeProvider time, int windows, TimeSpan wi
 
             lock (_gate)
             {
-                _present = Turn();
-                return TimeSpan.FromMilliseconds(Math.Ceiling(SecondsUntil(limit) * 1000));
+                _currentWindow = RollWindows();
+                return TimeSpan.FromMilliseconds(Math.Ceiling(ComputeSecondsUntilWithinLimit(limit) * 1000));
             }
         }
     }
@@ -56,19 +56,19 @@ public sealed class ReplicationQuota(TimeProvider time, int windows, TimeSpan wi
     {
         lock (_gate)
         {
-            var current = Turn();
-            _present = (current.BeganAt, current.Bytes + bytes);
-            _bytes += bytes;
+            var current = RollWindows();
+            _currentWindow = (current.BeganAt, current.Bytes + bytes);
+            _totalBytes += bytes;
         }
     }
 
     /// <summary>The rate falls as the earliest window gets older, and whenever that window expires.</summary>
-    private double SecondsUntil(long limit)
+    private double ComputeSecondsUntilWithinLimit(long limit)
     {
         var now = time.GetTimestamp();
-        var bytes = _bytes;
+        var bytes = _totalBytes;
         var waitSeconds = 0.0;
-        foreach (var earliest in _past.Append(_present!.Value))
+        foreach (var earliest in _pastWindows.Append(_currentWindow!.Value))
         {
             var age = time.GetElapsedTime(earliest.BeganAt, now).TotalSeconds;
             if (bytes <= limit * Math.Max(age + waitSeconds, window.TotalSeconds))
@@ -92,18 +92,18 @@ public sealed class ReplicationQuota(TimeProvider time, int windows, TimeSpan wi
 
     /// <summary>Starts a new window if the current one has ended, and drops expired windows.</summary>
     /// <returns>The current window.</returns>
-    private (long BeganAt, long Bytes) Turn()
+    private (long BeganAt, long Bytes) RollWindows()
     {
-        var current = _present ?? (time.GetTimestamp(), 0);
+        var current = _currentWindow ?? (time.GetTimestamp(), 0);
         if (time.GetElapsedTime(current.BeganAt) >= window)
         {
-            _past.Enqueue(current);
+            _pastWindows.Enqueue(current);
             current = (time.GetTimestamp(), 0);
         }
 
-        while (_past.TryPeek(out var earliest) && time.GetElapsedTime(earliest.BeganAt) >= window * windows)
+        while (_pastWindows.TryPeek(out var earliest) && time.GetElapsedTime(earliest.BeganAt) >= window * windows)
         {
-            _bytes -= _past.Dequeue().Bytes;
+            _totalBytes -= _pastWindows.Dequeue().Bytes;
         }
 
         return current;

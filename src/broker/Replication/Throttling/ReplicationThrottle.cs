@@ -19,7 +19,7 @@ public sealed class ReplicationThrottle
     private readonly string _rateSetting;
 
     /// <summary>A null set stands for all partitions of its topic.</summary>
-    private FrozenDictionary<string, FrozenSet<int>?> _throttled = FrozenDictionary<string, FrozenSet<int>?>.Empty;
+    private FrozenDictionary<string, FrozenSet<int>?> _throttledPartitionsByTopic = FrozenDictionary<string, FrozenSet<int>?>.Empty;
 
     private ReplicationThrottle(int brokerId, ReplicationQuota quota, string replicasSetting, string rateSetting)
     {
@@ -46,16 +46,16 @@ public sealed class ReplicationThrottle
         {
             if (resource.Type == ConfigResourceType.Topic && settings.TryGetValue(_replicasSetting, out var replicas))
             {
-                throttled[resource.Name] = ReplicasHere(replicas);
+                throttled[resource.Name] = ParseThrottledPartitions(replicas);
             }
         }
 
-        Volatile.Write(ref _throttled, throttled.ToFrozenDictionary());
+        Volatile.Write(ref _throttledPartitionsByTopic, throttled.ToFrozenDictionary());
     }
 
     /// <summary>Whether the partition is throttled, so that its bytes count against the quota.</summary>
     public bool Counts(TopicPartition partition) =>
-        Volatile.Read(ref _throttled).TryGetValue(partition.Topic, out var partitions)
+        Volatile.Read(ref _throttledPartitionsByTopic).TryGetValue(partition.Topic, out var partitions)
         && (partitions is null || partitions.Contains(partition.Partition));
 
     public void Record(TopicPartition partition, long bytes)
@@ -70,7 +70,7 @@ public sealed class ReplicationThrottle
     public TimeSpan PauseOf(TopicPartition partition) => Counts(partition) ? Quota.Pause : TimeSpan.Zero;
 
     /// <summary>Parses <c>partition:broker,…</c> into the partitions that are throttled on this broker; null for <c>*</c>, which means all.</summary>
-    private FrozenSet<int>? ReplicasHere(string setting)
+    private FrozenSet<int>? ParseThrottledPartitions(string setting)
     {
         var entries = SettingDefinition.SplitList(setting);
         if (entries.Contains("*"))

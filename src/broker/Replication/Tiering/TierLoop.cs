@@ -18,7 +18,7 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int maxConcurrency, Fu
     /// the other items continue.
     /// </summary>
     private readonly ConcurrentDictionary<T, Failure> _failures = new();
-    private readonly SemaphoreSlim _hurry = new(0, 1);
+    private readonly SemaphoreSlim _wakeUpSignal = new(0, 1);
 
     /// <summary>Whether the current failure has been logged.</summary>
     private volatile bool _isReported;
@@ -30,7 +30,7 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int maxConcurrency, Fu
     {
         try
         {
-            _hurry.Release();
+            _wakeUpSignal.Release();
         }
         catch (SemaphoreFullException)
         {
@@ -43,9 +43,9 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int maxConcurrency, Fu
     /// <param name="interval">The pause between rounds, unless <see cref="WakeUp"/> is called.</param>
     public Task RunAsync(Func<IEnumerable<T>> getItems, Func<T, CancellationToken, Task<bool>> work, Func<TimeSpan> interval, CancellationToken stopped) =>
         SupervisedLoop.Restarts((error, _) => LogFailure("anything", error)).WithBackoff(PauseAfterFailure, PauseAfterFailure, time)
-            .RunAsync(() => RepeatAsync(getItems, work, interval, stopped), stopped);
+            .RunAsync(() => RunRoundsAsync(getItems, work, interval, stopped), stopped);
 
-    private async Task RepeatAsync(
+    private async Task RunRoundsAsync(
         Func<IEnumerable<T>> getItems, Func<T, CancellationToken, Task<bool>> work, Func<TimeSpan> interval, CancellationToken stopped)
     {
         // Check the store when the node starts, not at the first copy, so that a wrong setting is reported at once.
@@ -53,22 +53,22 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int maxConcurrency, Fu
         while (!stopped.IsCancellationRequested)
         {
             // Check the store once for all partitions. Otherwise each would wait for its own failure.
-            if (probesStore && !await WorksAsync(stopped).ConfigureAwait(false))
+            if (probesStore && !await IsStoreAvailableAsync(stopped).ConfigureAwait(false))
             {
                 await PauseAsync(PauseAfterFailure, stopped).ConfigureAwait(false);
                 continue;
             }
 
-            var (hasMore, hasFailed) = await WorkAsync([.. getItems()], work, stopped).ConfigureAwait(false);
+            var (hasMore, hasFailed) = await RunRoundAsync([.. getItems()], work, stopped).ConfigureAwait(false);
             if (hasFailed || store.Failure is not null)
             {
                 await PauseAsync(PauseAfterFailure, stopped).ConfigureAwait(false);
             }
             else if (!hasMore)
             {
-                var pause = _failures.Values.Select(LeftOf).Append(interval()).Min();
+                var pause = _failures.Values.Select(GetRemainingBackoff).Append(interval()).Min();
                 var timeout = pause > TimeSpan.Zero ? pause : TimeSpan.Zero;
-                Task woken = _hurry.WaitAsync(timeout, stopped);
+                Task woken = _wakeUpSignal.WaitAsync(timeout, stopped);
                 await woken.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
@@ -77,7 +77,7 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int maxConcurrency, Fu
     }
 
     /// <returns>Whether there may be more to do at once, and whether the store has failed.</returns>
-    private async Task<(bool HasMore, bool HasFailed)> WorkAsync(List<T> items, Func<T, CancellationToken, Task<bool>> work, CancellationToken stopped)
+    private async Task<(bool HasMore, bool HasFailed)> RunRoundAsync(List<T> items, Func<T, CancellationToken, Task<bool>> work, CancellationToken stopped)
     {
         foreach (var removedItem in _failures.Keys.Except(items))
         {
@@ -86,7 +86,7 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int maxConcurrency, Fu
 
         var hasMore = false;
         var hasFailed = false;
-        var due = items.Where(item => !_failures.TryGetValue(item, out var failure) || LeftOf(failure) <= TimeSpan.Zero);
+        var due = items.Where(item => !_failures.TryGetValue(item, out var failure) || GetRemainingBackoff(failure) <= TimeSpan.Zero);
         var options = new ParallelOptions { MaxDegreeOfParallelism = maxConcurrency, CancellationToken = stopped };
         // The loop throws only when the node stops.
         await Parallel.ForEachAsync(due, options, ProcessItemAsync).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -135,7 +135,7 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int maxConcurrency, Fu
         _failures[item] = new Failure(time.GetTimestamp(), pause);
     }
 
-    private async Task<bool> WorksAsync(CancellationToken stopped)
+    private async Task<bool> IsStoreAvailableAsync(CancellationToken stopped)
     {
         try
         {
@@ -152,7 +152,7 @@ internal sealed class TierLoop<T>(WatchedTierStore store, int maxConcurrency, Fu
     private async Task PauseAsync(TimeSpan pause, CancellationToken stopped) =>
         await Task.Delay(pause, time, stopped).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    private TimeSpan LeftOf(Failure failure) => failure.Pause - time.GetElapsedTime(failure.At);
+    private TimeSpan GetRemainingBackoff(Failure failure) => failure.Pause - time.GetElapsedTime(failure.At);
 
     private void LogFailure(string what, Exception error)
     {

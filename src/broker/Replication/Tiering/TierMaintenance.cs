@@ -15,10 +15,10 @@ namespace Milena.Replication;
 /// </remarks>
 public sealed class TierMaintenance : IDisposable
 {
-    private const int CopiesAtOnce = 4;
-    private const int OpenedAtOnce = 16;
-    private const int TopicsDeletedAtOnce = 4;
-    private const int DeletedAtOnce = 8;
+    private const int MaxConcurrentCopies = 4;
+    private const int MaxConcurrentListings = 16;
+    private const int MaxConcurrentTopicDeletions = 4;
+    private const int MaxConcurrentObjectDeletions = 8;
     private const long CacheBytes = 64 << 20;
 
     /// <summary>The pause between checks whether the last running copy of a deleted topic has ended.</summary>
@@ -35,12 +35,12 @@ public sealed class TierMaintenance : IDisposable
     private readonly TimeProvider _time;
     private readonly WatchedTierStore _store;
     private readonly TierContext _context;
-    private readonly ConcurrentDictionary<Guid, bool> _deleted = new();
+    private readonly ConcurrentDictionary<Guid, bool> _deletedTopics = new();
     private readonly ConcurrentDictionary<string, TierTraffic> _traffic = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<Replica, bool> _inFlight = new();
-    private readonly TierLoop<Replica> _opening;
-    private readonly TierLoop<Replica> _copying;
-    private readonly TierLoop<Guid> _deleting;
+    private readonly ConcurrentDictionary<Replica, bool> _copiesInFlight = new();
+    private readonly TierLoop<Replica> _listingLoop;
+    private readonly TierLoop<Replica> _copyLoop;
+    private readonly TierLoop<Guid> _deletionLoop;
     private readonly CancellationTokenSource _stopped = new();
     private Task _running = Task.CompletedTask;
 
@@ -62,9 +62,9 @@ public sealed class TierMaintenance : IDisposable
             CopyLimit = quotas.Copies,
             ReadLimit = quotas.Reads,
         };
-        _opening = new TierLoop<Replica>(_store, OpenedAtOnce, replica => replica.TopicPartition.ToString(), time, logger);
-        _copying = new TierLoop<Replica>(_store, CopiesAtOnce, replica => replica.TopicPartition.ToString(), time, logger);
-        _deleting = new TierLoop<Guid>(_store, TopicsDeletedAtOnce, topicId => $"the deleted topic {topicId}", time, logger);
+        _listingLoop = new TierLoop<Replica>(_store, MaxConcurrentListings, replica => replica.TopicPartition.ToString(), time, logger);
+        _copyLoop = new TierLoop<Replica>(_store, MaxConcurrentCopies, replica => replica.TopicPartition.ToString(), time, logger);
+        _deletionLoop = new TierLoop<Guid>(_store, MaxConcurrentTopicDeletions, topicId => $"the deleted topic {topicId}", time, logger);
     }
 
     /// <summary>Why the tiered storage cannot be used; null while it works.</summary>
@@ -92,8 +92,8 @@ public sealed class TierMaintenance : IDisposable
     /// <summary>Deletes a deleted topic's objects from the store, retrying until that succeeds or the node stops.</summary>
     public void Delete(Guid topicId)
     {
-        _deleted[topicId] = true;
-        _deleting.WakeUp();
+        _deletedTopics[topicId] = true;
+        _deletionLoop.WakeUp();
     }
 
     /// <summary>Deletes a partition's records below an offset in the store. Their objects are removed in the background.</summary>
@@ -109,7 +109,7 @@ public sealed class TierMaintenance : IDisposable
                 .WaitAsync(cancellation).ConfigureAwait(false);
         }
 
-        return await replica.WhenAsync(CheckListedOrRelist, leaderEpoch, cancellation).ConfigureAwait(false);
+        return await replica.WaitWhileLeadingAsync(CheckListedOrRelist, leaderEpoch, cancellation).ConfigureAwait(false);
 
         // A listing that was already running may lack the new start's marker, so request listings until one has it.
         bool CheckListedOrRelist()
@@ -127,7 +127,7 @@ public sealed class TierMaintenance : IDisposable
     }
 
     /// <summary>Lists the store now for the leaders that wait for it.</summary>
-    public void WakeUp() => _opening.WakeUp();
+    public void WakeUp() => _listingLoop.WakeUp();
 
     public void Dispose()
     {
@@ -144,14 +144,14 @@ public sealed class TierMaintenance : IDisposable
     {
         _replicas.LeadershipChanged += OnLeadershipChanged;
         _running = Task.WhenAll(
-            Task.Run(() => _opening.RunAsync(GetReplicasToList, OpenAsync, () => _interval, _stopped.Token)),
-            Task.Run(() => _copying.RunAsync(() => Led, ReconcileAsync, GetCopyInterval, _stopped.Token)),
-            Task.Run(() => _deleting.RunAsync(() => _deleted.Keys, DeleteAsync, () => _interval, _stopped.Token)));
+            Task.Run(() => _listingLoop.RunAsync(GetReplicasToList, ListPartitionObjectsAsync, () => _interval, _stopped.Token)),
+            Task.Run(() => _copyLoop.RunAsync(() => TieredLeaders, CopyAndExpireSegmentsAsync, GetCopyInterval, _stopped.Token)),
+            Task.Run(() => _deletionLoop.RunAsync(() => _deletedTopics.Keys, DeleteTopicObjectsAsync, () => _interval, _stopped.Token)));
     }
 
     private IEnumerable<Replica> GetReplicasToList()
     {
-        var withoutCurrentListing = Led.Where(replica => replica.Tier is not { IsStale: false });
+        var withoutCurrentListing = TieredLeaders.Where(replica => replica.Tier is not { IsStale: false });
         var waitingForStore = _replicas.All.Where(replica => replica.WaitsForStore);
         return withoutCurrentListing.Concat(waitingForStore);
     }
@@ -176,10 +176,10 @@ public sealed class TierMaintenance : IDisposable
         }
     }
 
-    private IEnumerable<Replica> Led => _replicas.All.Where(replica => replica.Log.Settings.RemoteStorageEnable && replica.Leadership.IsLeader);
+    private IEnumerable<Replica> TieredLeaders => _replicas.All.Where(replica => replica.Log.Settings.RemoteStorageEnable && replica.Leadership.IsLeader);
 
     /// <summary>Lists the objects that the store has for a partition.</summary>
-    private async Task<bool> OpenAsync(Replica replica, CancellationToken cancellation)
+    private async Task<bool> ListPartitionObjectsAsync(Replica replica, CancellationToken cancellation)
     {
         if (replica.WaitsForStore)
         {
@@ -194,29 +194,29 @@ public sealed class TierMaintenance : IDisposable
                 .ConfigureAwait(false);
             replica.Waiters.Wake();
             _replicas.Changed.Notify();
-            _copying.WakeUp();
+            _copyLoop.WakeUp();
         }
 
         return false;
     }
 
     /// <returns>Whether a segment was copied: there may be another one.</returns>
-    private async Task<bool> ReconcileAsync(Replica replica, CancellationToken cancellation)
+    private async Task<bool> CopyAndExpireSegmentsAsync(Replica replica, CancellationToken cancellation)
     {
         // Check now, because a copy reads a whole segment before its first request to the store.
         cancellation.ThrowIfCancellationRequested();
-        _inFlight[replica] = true;
+        _copiesInFlight[replica] = true;
         try
         {
             // Do nothing without quorum contact: a leader that was replaced could delete objects that its successor must keep.
-            if (_contact.IsLost || _deleted.ContainsKey(replica.Id.TopicId))
+            if (_contact.IsLost || _deletedTopics.ContainsKey(replica.Id.TopicId))
             {
                 return false;
             }
 
             if (replica.Tier is not { IsStale: false } tier)
             {
-                _opening.WakeUp();
+                _listingLoop.WakeUp();
                 return false;
             }
 
@@ -246,14 +246,14 @@ public sealed class TierMaintenance : IDisposable
         }
         finally
         {
-            _inFlight.TryRemove(replica, out _);
+            _copiesInFlight.TryRemove(replica, out _);
         }
     }
 
-    private async Task<bool> DeleteAsync(Guid topicId, CancellationToken cancellation)
+    private async Task<bool> DeleteTopicObjectsAsync(Guid topicId, CancellationToken cancellation)
     {
         // No new copy starts for a deleted topic. Wait for the running copies, because their objects would be left behind.
-        while (_inFlight.Keys.Any(replica => replica.Id.TopicId == topicId))
+        while (_copiesInFlight.Keys.Any(replica => replica.Id.TopicId == topicId))
         {
             await Task.Delay(PauseForCopies, _time, cancellation).ConfigureAwait(false);
         }
@@ -261,9 +261,9 @@ public sealed class TierMaintenance : IDisposable
         var storedObjects = await _context.Store.ListAsync(TierObject.FolderOf(topicId), cancellation).ConfigureAwait(false);
         await Parallel.ForEachAsync(
             storedObjects,
-            new ParallelOptions { MaxDegreeOfParallelism = DeletedAtOnce, CancellationToken = cancellation },
+            new ParallelOptions { MaxDegreeOfParallelism = MaxConcurrentObjectDeletions, CancellationToken = cancellation },
             async (storedObject, token) => await _context.Store.DeleteAsync(storedObject.Name, token).ConfigureAwait(false)).ConfigureAwait(false);
-        _deleted.TryRemove(topicId, out _);
+        _deletedTopics.TryRemove(topicId, out _);
         return false;
     }
 }

@@ -8,25 +8,25 @@ namespace Milena.Replication;
 internal sealed class TierQuotas(ConfigResolver configs, TimeProvider time)
 {
     public ReplicationQuota Copies { get; } =
-        Of(configs, time, "remote.log.manager.copy.quota.window.num", "remote.log.manager.copy.quota.window.size.seconds");
+        CreateQuota(configs, time, "remote.log.manager.copy.quota.window.num", "remote.log.manager.copy.quota.window.size.seconds");
 
     public ReplicationQuota Reads { get; } =
-        Of(configs, time, "remote.log.manager.fetch.quota.window.num", "remote.log.manager.fetch.quota.window.size.seconds");
+        CreateQuota(configs, time, "remote.log.manager.fetch.quota.window.num", "remote.log.manager.fetch.quota.window.size.seconds");
 
     /// <summary>Applies the settings of a committed image.</summary>
-    public void Follow(MetadataImage image)
+    public void ApplySettings(MetadataImage image)
     {
-        Copies.BytesPerSecond = Number(configs, image, "remote.log.manager.copy.max.bytes.per.second");
-        Reads.BytesPerSecond = Number(configs, image, "remote.log.manager.fetch.max.bytes.per.second");
+        Copies.BytesPerSecond = GetLongSetting(configs, image, "remote.log.manager.copy.max.bytes.per.second");
+        Reads.BytesPerSecond = GetLongSetting(configs, image, "remote.log.manager.fetch.max.bytes.per.second");
     }
 
-    private static ReplicationQuota Of(ConfigResolver configs, TimeProvider time, string countSetting, string sizeSetting)
+    private static ReplicationQuota CreateQuota(ConfigResolver configs, TimeProvider time, string countSetting, string sizeSetting)
     {
-        var windowCount = (int)Number(configs, MetadataImage.Empty, countSetting);
-        var windowSeconds = Number(configs, MetadataImage.Empty, sizeSetting);
+        var windowCount = (int)GetLongSetting(configs, MetadataImage.Empty, countSetting);
+        var windowSeconds = GetLongSetting(configs, MetadataImage.Empty, sizeSetting);
         return new(time, windowCount, TimeSpan.FromSeconds(windowSeconds));
     }
 
-    private static long Number(ConfigResolver configs, MetadataImage image, string name) =>
+    private static long GetLongSetting(ConfigResolver configs, MetadataImage image, string name) =>
         long.Parse(configs.BrokerValue(image, name)!, CultureInfo.InvariantCulture);
 }

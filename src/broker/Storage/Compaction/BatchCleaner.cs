@@ -15,9 +15,9 @@ internal sealed class BatchCleaner(
     OffsetMap map, CleanerTransactions transactions, LastBatches lastBatches, long nowMs, long deleteRetentionMs, long purgesBelow,
     long purgedBefore) : IDisposable
 {
-    private readonly PooledBytes _records = new(64 << 10);
+    private readonly PooledBytes _keptRecords = new(64 << 10);
     private readonly PooledBytes _output = new(64 << 10);
-    private readonly long _horizon = deleteRetentionMs > long.MaxValue - nowMs ? long.MaxValue : nowMs + deleteRetentionMs;
+    private readonly long _deleteHorizonMs = deleteRetentionMs > long.MaxValue - nowMs ? long.MaxValue : nowMs + deleteRetentionMs;
 
     /// <summary>Whether tombstones never expire. Markers still do.</summary>
     public bool KeepsTombstones { get; init; }
@@ -32,10 +32,10 @@ internal sealed class BatchCleaner(
     public ReadOnlySpan<byte> Clean(in RecordBatchHeader header, ReadOnlySpan<byte> batch, bool keepsIfEmpty, out AbortedTransaction? abortedTransaction)
     {
         abortedTransaction = null;
-        if (header.RecordCount == 0) return WithoutRecords(header, keepsIfEmpty);
+        if (header.RecordCount == 0) return DropAllRecords(header, keepsIfEmpty);
         if (header.IsControl) return CleanMarker(header, batch, keepsIfEmpty, out abortedTransaction);
         transactions.OnRecords(header);
-        if (transactions.IsAborted(header)) return WithoutRecords(header, keepsIfEmpty);
+        if (transactions.IsAborted(header)) return DropAllRecords(header, keepsIfEmpty);
         // Keep batches above the range of the map: their records may be newer than those in the map.
         if (header.BaseOffset > map.LatestOffset) return batch;
         var records = batch[RecordBatchHeader.Size..];
@@ -49,11 +49,11 @@ internal sealed class BatchCleaner(
 
     public void Dispose()
     {
-        _records.Dispose();
+        _keptRecords.Dispose();
         _output.Dispose();
     }
 
-    private bool MayPurge(in RecordBatchHeader header) =>
+    private bool CanPurge(in RecordBatchHeader header) =>
         header.HasDeleteHorizon && nowMs >= header.BaseTimestamp && header.LastOffset < purgesBelow;
 
     private ReadOnlySpan<byte> CleanMarker(
@@ -69,14 +69,14 @@ internal sealed class BatchCleaner(
 
         // Removing a marker must raise the purged offset, because only then does a copy of the log notice the removal. A marker may outlive later
         // tombstones, and a copy that has adopted their purged offset may hold records of the marker's transaction.
-        if (MayPurge(header) && purgedBefore < purgesBelow)
+        if (CanPurge(header) && purgedBefore < purgesBelow)
         {
             PurgedOffset = Math.Max(header.NextOffset, purgedBefore + 1);
-            return WithoutRecords(header, keepsIfEmpty);
+            return DropAllRecords(header, keepsIfEmpty);
         }
         if (header.HasDeleteHorizon) return batch;
-        CopyRecords(batch[RecordBatchHeader.Size..], header.BaseTimestamp - _horizon);
-        return Write(header, header.RecordCount, header.MaxTimestamp, hasHorizon: true);
+        CopyWithShiftedTimestamps(batch[RecordBatchHeader.Size..], header.BaseTimestamp - _deleteHorizonMs);
+        return BuildBatch(header, header.RecordCount, header.MaxTimestamp, hasHorizon: true);
     }
 
     private ReadOnlySpan<byte> CleanRecords(scoped in RecordBatchHeader header, ReadOnlySpan<byte> batch, ReadOnlySpan<byte> records, bool keepsIfEmpty)
@@ -84,7 +84,7 @@ internal sealed class BatchCleaner(
         var kept = FilterRecords(header, records);
         if (kept.Count == 0)
         {
-            return WithoutRecords(header, keepsIfEmpty);
+            return DropAllRecords(header, keepsIfEmpty);
         }
 
         var setsHorizon = kept.HasMappedTombstone && !KeepsTombstones && !header.HasDeleteHorizon;
@@ -96,25 +96,25 @@ internal sealed class BatchCleaner(
         if (setsHorizon)
         {
             // The kept records need a copy, because the shifted ones are written to the same buffer.
-            var source = kept.IsWholeBatch ? records : _records.Span.ToArray();
-            CopyRecords(source, header.BaseTimestamp - _horizon);
+            var source = kept.IsWholeBatch ? records : _keptRecords.Span.ToArray();
+            CopyWithShiftedTimestamps(source, header.BaseTimestamp - _deleteHorizonMs);
         }
 
         var maxTimestamp = header.TimestampType == TimestampType.LogAppendTime ? header.MaxTimestamp : kept.MaxTimestamp;
-        return Write(header, kept.Count, maxTimestamp, hasHorizon: header.HasDeleteHorizon || setsHorizon);
+        return BuildBatch(header, kept.Count, maxTimestamp, hasHorizon: header.HasDeleteHorizon || setsHorizon);
     }
 
-    /// <summary>Copies the records that are kept to <see cref="_records"/>, unless all of them are kept.</summary>
+    /// <summary>Copies the records that are kept to <see cref="_keptRecords"/>, unless all of them are kept.</summary>
     private KeptRecords FilterRecords(in RecordBatchHeader header, ReadOnlySpan<byte> records)
     {
-        var purgesTombstones = !KeepsTombstones && MayPurge(header);
+        var purgesTombstones = !KeepsTombstones && CanPurge(header);
         var keptCount = 0;
         var maxTimestamp = (long)RecordBatchHeader.None;
         var hasMappedTombstone = false;
         // Consecutive kept records are copied in one step. This is the position of the first one not yet copied.
         var runStart = 0;
         var reader = new RecordReader(records);
-        _records.Clear();
+        _keptRecords.Clear();
         for (var recordStart = 0; reader.TryRead(out var record); recordStart = reader.Position)
         {
             var offset = header.BaseOffset + record.OffsetDelta;
@@ -129,7 +129,7 @@ internal sealed class BatchCleaner(
 
             if (!isKept)
             {
-                _records.Append(records[runStart..recordStart]);
+                _keptRecords.Append(records[runStart..recordStart]);
                 runStart = reader.Position;
                 continue;
             }
@@ -139,7 +139,7 @@ internal sealed class BatchCleaner(
             hasMappedTombstone |= isMappedTombstone;
             if (reader.AtEnd && runStart > 0)
             {
-                _records.Append(records[runStart..]);
+                _keptRecords.Append(records[runStart..]);
             }
         }
 
@@ -152,7 +152,7 @@ internal sealed class BatchCleaner(
     }
 
     /// <summary>False for a record without a key, which was written before the topic became compacted.</summary>
-    private bool IsLatestOfKey(in RecordView record, long offset) => record.HasKey && offset >= map.OffsetOf(record.Key);
+    private bool IsLatestOfKey(in RecordView record, long offset) => record.HasKey && offset >= map.GetOffset(record.Key);
 
     /// <summary>Copies records and shifts their timestamp deltas, for a batch whose base timestamp changes.</summary>
     /// <remarks>
@@ -163,9 +163,9 @@ internal sealed class BatchCleaner(
     /// other fields             copied
     /// </code>
     /// </remarks>
-    private void CopyRecords(ReadOnlySpan<byte> records, long shiftMs)
+    private void CopyWithShiftedTimestamps(ReadOnlySpan<byte> records, long shiftMs)
     {
-        _records.Clear();
+        _keptRecords.Clear();
         var reader = new RecordReader(records);
         for (var start = 0; reader.TryRead(out var record); start = reader.Position)
         {
@@ -176,17 +176,17 @@ internal sealed class BatchCleaner(
             var otherFields = records[position..reader.Position];
             var timestampDelta = record.TimestampDelta + shiftMs;
             var length = 1 + Varint.SizeOfInt64(timestampDelta) + otherFields.Length;
-            var destination = _records.Free(Varint.MaxBytes32 + length);
+            var destination = _keptRecords.Free(Varint.MaxBytes32 + length);
             var written = Varint.WriteInt32(destination, length);
             destination[written++] = attributes;
             written += Varint.WriteInt64(destination[written..], timestampDelta);
-            _records.Advance(written);
-            _records.Append(otherFields);
+            _keptRecords.Advance(written);
+            _keptRecords.Append(otherFields);
         }
         if (reader.Failed) throw new InvalidDataException("a malformed record");
     }
 
-    private ReadOnlySpan<byte> WithoutRecords(scoped in RecordBatchHeader header, bool keepsIfEmpty)
+    private ReadOnlySpan<byte> DropAllRecords(scoped in RecordBatchHeader header, bool keepsIfEmpty)
     {
         var isLastOfProducer = lastBatches.Contains(header);
         if (isLastOfProducer && !header.IsControl) transactions.OnRecords(header);
@@ -207,16 +207,16 @@ internal sealed class BatchCleaner(
                 BaseSequence = RecordBatchHeader.None,
             };
         }
-        return Write(empty, recordCount: 0, header.MaxTimestamp, hasHorizon: false);
+        return BuildBatch(empty, recordCount: 0, header.MaxTimestamp, hasHorizon: false);
     }
 
-    /// <summary>Builds a batch from the header and the records in <see cref="_records"/>.</summary>
-    private ReadOnlySpan<byte> Write(scoped in RecordBatchHeader header, int recordCount, long maxTimestamp, bool hasHorizon)
+    /// <summary>Builds a batch from the header and the records in <see cref="_keptRecords"/>.</summary>
+    private ReadOnlySpan<byte> BuildBatch(scoped in RecordBatchHeader header, int recordCount, long maxTimestamp, bool hasHorizon)
     {
         _output.Clear();
         _output.Free(RecordBatchHeader.Size);
         _output.Advance(RecordBatchHeader.Size);
-        if (recordCount > 0) Compression.Compress(header.Codec, Compression.DefaultLevel(header.Codec), _records.Span, _output);
+        if (recordCount > 0) Compression.Compress(header.Codec, Compression.DefaultLevel(header.Codec), _keptRecords.Span, _output);
         var batch = _output.Span;
         var newHeader = header with
         {
@@ -229,7 +229,7 @@ internal sealed class BatchCleaner(
             newHeader = newHeader with
             {
                 Attributes = (short)(header.Attributes | RecordBatchHeader.DeleteHorizonBit),
-                BaseTimestamp = _horizon,
+                BaseTimestamp = _deleteHorizonMs,
             };
         }
 

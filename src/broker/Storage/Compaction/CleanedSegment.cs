@@ -5,7 +5,7 @@ namespace Milena.Storage;
 /// <summary>The segment that the cleaner or a repair writes to replace other segments.</summary>
 internal sealed class CleanedSegment : IDisposable
 {
-    private const int WriteBytes = 1 << 20;
+    private const int WriteThresholdBytes = 1 << 20;
     private readonly PooledBytes _pending;
     private readonly CleanerThrottle? _throttle;
     private readonly int _indexIntervalBytes;
@@ -37,9 +37,9 @@ internal sealed class CleanedSegment : IDisposable
     {
         if (batch.Length > int.MaxValue - Size) throw new UncleanableLogException("A segment would become larger than 2 GiB.");
         _ = RecordBatchHeader.TryRead(batch, out var header);
-        Segment.Index(header, Size, _indexIntervalBytes);
+        Segment.IndexBatch(header, Size, _indexIntervalBytes);
         _pending.Append(batch);
-        if (_pending.Length >= WriteBytes) WritePending();
+        if (_pending.Length >= WriteThresholdBytes) WritePending();
     }
 
     public void Append(AbortedTransaction abortedTransaction) => Segment.Transactions.Append(abortedTransaction);

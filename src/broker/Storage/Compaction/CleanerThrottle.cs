@@ -14,9 +14,9 @@ internal sealed class CleanerThrottle(TimeProvider clock, Func<double> bytesPerS
 
     // Byte counts since the start. The granted bytes follow the requested bytes at the allowed rate. A thread waits until
     // all bytes requested before its own are granted.
-    private double _taken;
-    private double _paid;
-    private long _paidAt = clock.GetTimestamp();
+    private double _requestedBytes;
+    private double _grantedBytes;
+    private long _lastGrantAt = clock.GetTimestamp();
 
     /// <summary>Waits until the bytes may be read or written.</summary>
     /// <exception cref="OperationCanceledException">The cleaner stops.</exception>
@@ -25,13 +25,13 @@ internal sealed class CleanerThrottle(TimeProvider clock, Func<double> bytesPerS
         double earlierBytes;
         lock (_lock)
         {
-            earlierBytes = _taken;
-            _taken += bytes;
+            earlierBytes = _requestedBytes;
+            _requestedBytes += bytes;
         }
         while (true)
         {
             stopping.ThrowIfCancellationRequested();
-            var nextWait = WaitFor(earlierBytes);
+            var nextWait = GrantBytesAndComputeWait(earlierBytes);
             if (nextWait is not { } wait)
             {
                 return;
@@ -43,20 +43,20 @@ internal sealed class CleanerThrottle(TimeProvider clock, Func<double> bytesPerS
     }
 
     /// <returns>How long to wait; null if all earlier bytes are granted.</returns>
-    private TimeSpan? WaitFor(double earlierBytes)
+    private TimeSpan? GrantBytesAndComputeWait(double earlierBytes)
     {
         var rate = bytesPerSecond();
         lock (_lock)
         {
             var now = clock.GetTimestamp();
-            var elapsedSeconds = clock.GetElapsedTime(_paidAt, now).TotalSeconds;
-            _paid = Math.Min(_taken, _paid + (elapsedSeconds * Math.Max(0, rate)));
-            _paidAt = now;
-            if (_paid >= earlierBytes) return null;
-            var seconds = (earlierBytes - _paid) / rate;
+            var elapsedSeconds = clock.GetElapsedTime(_lastGrantAt, now).TotalSeconds;
+            _grantedBytes = Math.Min(_requestedBytes, _grantedBytes + (elapsedSeconds * Math.Max(0, rate)));
+            _lastGrantAt = now;
+            if (_grantedBytes >= earlierBytes) return null;
+            var seconds = (earlierBytes - _grantedBytes) / rate;
             if (seconds >= MaxWait.TotalSeconds) return MaxWait;
             if (seconds >= MinWaitSeconds) return TimeSpan.FromSeconds(seconds);
-            _paid = earlierBytes;
+            _grantedBytes = earlierBytes;
             return null;
         }
     }

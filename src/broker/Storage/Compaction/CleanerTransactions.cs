@@ -7,7 +7,7 @@ namespace Milena.Storage;
 internal sealed class CleanerTransactions(IEnumerable<AbortedTransaction> aborted)
 {
     private readonly ILookup<long, AbortedTransaction> _aborted = aborted.Distinct().ToLookup(transaction => transaction.ProducerId);
-    private readonly HashSet<long> _withRecords = [];
+    private readonly HashSet<long> _producersWithRecords = [];
 
     /// <summary>Whether a batch of records belongs to a transaction that was aborted.</summary>
     public bool IsAborted(in RecordBatchHeader header)
@@ -23,7 +23,7 @@ internal sealed class CleanerTransactions(IEnumerable<AbortedTransaction> aborte
     /// <summary>Notes that a transaction still has records, so that its marker is kept.</summary>
     public void OnRecords(in RecordBatchHeader header)
     {
-        if (header.IsTransactional) _withRecords.Add(header.ProducerId);
+        if (header.IsTransactional) _producersWithRecords.Add(header.ProducerId);
     }
 
     /// <summary>Notes the marker that ends a transaction.</summary>
@@ -32,7 +32,7 @@ internal sealed class CleanerTransactions(IEnumerable<AbortedTransaction> aborte
     public bool OnMarker(in RecordBatchHeader header, out AbortedTransaction? abortedTransaction)
     {
         abortedTransaction = null;
-        if (!_withRecords.Remove(header.ProducerId)) return false;
+        if (!_producersWithRecords.Remove(header.ProducerId)) return false;
         foreach (var transaction in _aborted[header.ProducerId])
         {
             if (transaction.LastOffset == header.BaseOffset) abortedTransaction = transaction;

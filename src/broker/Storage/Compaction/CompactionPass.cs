@@ -24,7 +24,7 @@ internal sealed class CompactionPass(
 
     // Epoch 0 is left out, because no earlier epoch ends at its start.
     private readonly HashSet<long> _epochStarts = [.. log.LeaderEpochs.Starts.Where(start => start.Epoch > 0).Select(start => start.StartOffset)];
-    private readonly PooledBytes _written = new(settings.IoBufferSize);
+    private readonly PooledBytes _writeBuffer = new(settings.IoBufferSize);
     private long _bytesBefore;
     private long _bytesAfter;
 
@@ -40,7 +40,7 @@ internal sealed class CompactionPass(
         var maxKeys = cleanable.DirtyUntil - cleanable.DirtyFrom;
         using var map = new OffsetMap(
             settings.DedupeBufferSize / Math.Max(1, settings.Threads), settings.IoBufferLoadFactor, maxKeys, log.Environment.NextRandom());
-        if (!TryFill(map, transactions)) return null;
+        if (!TryBuildOffsetMap(map, transactions)) return null;
         var until = map.LatestOffset + 1;
         // Remove a tombstone at least one pass after the records that it deletes, so that a copy that starts during a pass never gets those records
         // without the tombstone.
@@ -53,7 +53,7 @@ internal sealed class CompactionPass(
         ReadOnlySpan<Segment> remaining = log.Segments.SealedBelow(until);
         while (remaining.Length > 0)
         {
-            var replacedCount = CleanSome(remaining, cleaner);
+            var replacedCount = CleanNextSegmentGroup(remaining, cleaner);
             if (replacedCount == 0)
             {
                 return null;
@@ -70,13 +70,13 @@ internal sealed class CompactionPass(
         return new CleaningReport(until, _bytesBefore, _bytesAfter, IsWhole: until == cleanable.DirtyUntil);
     }
 
-    public void Dispose() => _written.Dispose();
+    public void Dispose() => _writeBuffer.Dispose();
 
-    private static UncleanableLogException Unreadable(BatchReader batches, string what) =>
+    private static UncleanableLogException CreateUnreadableError(BatchReader batches, string what) =>
         new($"There is {what} at offset {batches.Header.BaseOffset}.");
 
     /// <returns>False when the log has dropped a segment.</returns>
-    private bool TryFill(OffsetMap map, CleanerTransactions transactions)
+    private bool TryBuildOffsetMap(OffsetMap map, CleanerTransactions transactions)
     {
         foreach (var segment in log.Segments.SealedBelow(cleanable.DirtyUntil))
         {
@@ -86,7 +86,7 @@ internal sealed class CompactionPass(
             }
 
             var hasCapacity = true;
-            var wasRead = TryRead(segment, cleanable.DirtyFrom, batches => hasCapacity = AddTo(map, batches, transactions));
+            var wasRead = TryReadSegment(segment, cleanable.DirtyFrom, batches => hasCapacity = TryMapBatches(map, batches, transactions));
             if (!wasRead)
             {
                 return false;
@@ -103,7 +103,7 @@ internal sealed class CompactionPass(
     }
 
     /// <returns>False when the map is full.</returns>
-    private bool AddTo(OffsetMap map, BatchReader batches, CleanerTransactions transactions)
+    private bool TryMapBatches(OffsetMap map, BatchReader batches, CleanerTransactions transactions)
     {
         while (batches.MoveNext())
         {
@@ -112,7 +112,7 @@ internal sealed class CompactionPass(
             if (header.LastOffset < cleanable.DirtyFrom) continue;
             // Aborted records do not replace earlier records of their keys.
             var replacesRecords = !header.IsControl && !transactions.IsAborted(header);
-            if (replacesRecords && !TryAdd(map, header, batches))
+            if (replacesRecords && !TryMapBatch(map, header, batches))
             {
                 return false;
             }
@@ -122,18 +122,18 @@ internal sealed class CompactionPass(
         return true;
     }
 
-    private bool TryAdd(OffsetMap map, in RecordBatchHeader header, BatchReader batches)
+    private bool TryMapBatch(OffsetMap map, in RecordBatchHeader header, BatchReader batches)
     {
         var records = batches.Batch[RecordBatchHeader.Size..];
-        if (header.Codec == CompressionCodec.None) return TryAdd(map, header, records, batches);
+        if (header.Codec == CompressionCodec.None) return TryMapRecords(map, header, records, batches);
         if (!Compression.TryDecompress(header.Codec, records, Compression.MaxDecompressedBound, out var decompressed, out var reason))
         {
-            throw Unreadable(batches, $"a batch that cannot be unpacked ({reason})");
+            throw CreateUnreadableError(batches, $"a batch that cannot be unpacked ({reason})");
         }
-        using (decompressed) return TryAdd(map, header, decompressed!.Span, batches);
+        using (decompressed) return TryMapRecords(map, header, decompressed!.Span, batches);
     }
 
-    private bool TryAdd(OffsetMap map, in RecordBatchHeader header, ReadOnlySpan<byte> records, BatchReader batches)
+    private bool TryMapRecords(OffsetMap map, in RecordBatchHeader header, ReadOnlySpan<byte> records, BatchReader batches)
     {
         var reader = new RecordReader(records);
         while (reader.TryRead(out var record))
@@ -145,7 +145,7 @@ internal sealed class CompactionPass(
         }
         if (reader.Failed)
         {
-            throw Unreadable(batches, "a malformed record");
+            throw CreateUnreadableError(batches, "a malformed record");
         }
 
         return true;
@@ -153,13 +153,13 @@ internal sealed class CompactionPass(
 
     /// <summary>Rewrites as many segments as fit into one, and replaces them with it.</summary>
     /// <returns>The number of segments replaced; 0 if the log has changed meanwhile.</returns>
-    private int CleanSome(ReadOnlySpan<Segment> segments, BatchCleaner cleaner)
+    private int CleanNextSegmentGroup(ReadOnlySpan<Segment> segments, BatchCleaner cleaner)
     {
         var usable = log.Environment.Disk.Space(Path.GetDirectoryName(log.Folder)!).UsableBytes;
         var capacity = usable / SpacePerByte;
         if (capacity < segments[0].Size)
             throw new IOException($"The disk has {usable} bytes left, and the new segment needs a multiple of {segments[0].Size}.");
-        using var cleaned = new CleanedSegment(log.Environment, segments[0], log.Settings.IndexIntervalBytes, _written, throttle);
+        using var cleaned = new CleanedSegment(log.Environment, segments[0], log.Settings.IndexIntervalBytes, _writeBuffer, throttle);
         var count = 0;
         var bytesBefore = 0L;
         do
@@ -167,9 +167,9 @@ internal sealed class CompactionPass(
             var segment = segments[count];
             count++;
             bytesBefore += segment.Size;
-            if (!TryRead(segment, segment.BaseOffset, batches => Clean(batches, cleaned, cleaner))) return 0;
+            if (!TryReadSegment(segment, segment.BaseOffset, batches => CleanBatches(batches, cleaned, cleaner))) return 0;
         }
-        while (count < segments.Length && Fits(segments[count], cleaned, capacity));
+        while (count < segments.Length && CanMergeSegment(segments[count], cleaned, capacity));
         cleaned.Finish();
         log.Compaction.Purged.Raise(cleaner.PurgedOffset);
         if (!log.Compaction.TryReplace(segments[..count], cleaned.Segment, cleanable.Truncations)) return 0;
@@ -178,7 +178,7 @@ internal sealed class CompactionPass(
         return count;
     }
 
-    private void Clean(BatchReader batches, CleanedSegment cleaned, BatchCleaner cleaner)
+    private void CleanBatches(BatchReader batches, CleanedSegment cleaned, BatchCleaner cleaner)
     {
         while (batches.MoveNext())
         {
@@ -193,14 +193,14 @@ internal sealed class CompactionPass(
             }
             catch (InvalidDataException error)
             {
-                throw Unreadable(batches, $"a batch that cannot be read ({error.Message})");
+                throw CreateUnreadableError(batches, $"a batch that cannot be read ({error.Message})");
             }
             if (!batch.IsEmpty) cleaned.Append(batch);
             if (abortedTransaction is { } indexEntry) cleaned.Append(indexEntry);
         }
     }
 
-    private bool Fits(Segment segment, CleanedSegment cleaned, long capacity)
+    private bool CanMergeSegment(Segment segment, CleanedSegment cleaned, long capacity)
     {
         var mergedBytes = (long)cleaned.Size + segment.Size;
         if (mergedBytes > Math.Min(log.Settings.SegmentBytes, capacity))
@@ -220,9 +220,9 @@ internal sealed class CompactionPass(
     }
 
     /// <returns>False if the log has deleted or truncated the segment.</returns>
-    private bool TryRead(Segment segment, long fromOffset, Action<BatchReader> action)
+    private bool TryReadSegment(Segment segment, long fromOffset, Action<BatchReader> action)
     {
-        if (log.Segments.BoundsOf(segment) is not { } bounds || !segment.TryAcquire()) return false;
+        if (log.Segments.GetBounds(segment) is not { } bounds || !segment.TryAcquire()) return false;
         try
         {
             // The reader checks each batch: a rewritten batch gets a new CRC, and a merged segment hides a gap.
@@ -231,7 +231,7 @@ internal sealed class CompactionPass(
             action(batches);
             if (batches.Fault is null) return true;
             if (log.Segments.WasTruncatedSince(cleanable.Truncations)) return false;
-            log.DamageDetector.Suspect(segment);
+            log.DamageDetector.MarkSuspect(segment);
             throw new UncleanableLogException($"There is {batches.FaultWithPlace}.");
         }
         catch (UncleanableLogException) when (log.Segments.WasTruncatedSince(cleanable.Truncations))

@@ -23,7 +23,7 @@ internal sealed class CompactionState(
 
     public PurgedOffsetFile Purged { get; } = new(folder, offsets.End);
 
-    private bool MayCompact => folder.IsUsable && folder.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact);
+    private bool CanCompact => folder.IsUsable && folder.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact);
 
     /// <remarks>
     /// Only segments that end below the last stable offset count: a pass rewrites whole segments, and cannot know yet which records above that
@@ -33,7 +33,7 @@ internal sealed class CompactionState(
     public Cleanable? FindCleanable()
     {
         var settings = folder.Settings;
-        if (!MayCompact || segments.NeedsRepair) return null;
+        if (!CanCompact || segments.NeedsRepair) return null;
         int truncations;
         // Read the count before any other state, and under the lock, so that no truncation is half done.
         lock (segments.Lock) truncations = segments.Truncations;
@@ -59,7 +59,7 @@ internal sealed class CompactionState(
                 break;
             }
             dirtyBytes += segment.Size;
-            if (settings.MaxCompactionLagMs < long.MaxValue) oldestMs = Math.Min(oldestMs, FirstTimestampOf(segment));
+            if (settings.MaxCompactionLagMs < long.MaxValue) oldestMs = Math.Min(oldestMs, ReadFirstTimestamp(segment));
         }
 
         if (dirtyBytes == 0 || dirtyUntil <= dirtyFrom) return null;
@@ -83,7 +83,7 @@ internal sealed class CompactionState(
     {
         lock (segments.Lock)
         {
-            if (!MayCompact || truncations != segments.Truncations || !segments.HasSealed(old)) return false;
+            if (!CanCompact || truncations != segments.Truncations || !segments.HasSealed(old)) return false;
             segments.Swap(old, [cleaned]);
             return true;
         }
@@ -106,7 +106,7 @@ internal sealed class CompactionState(
     /// <summary>The caller holds the lock of the segments.</summary>
     public void LowerCleanedOffset(long offset) => Volatile.Write(ref _cleanedOffset, Math.Min(_cleanedOffset, offset));
 
-    private long FirstTimestampOf(Segment segment)
+    private long ReadFirstTimestamp(Segment segment)
     {
         if (!segment.TryAcquire()) return long.MaxValue;
         try

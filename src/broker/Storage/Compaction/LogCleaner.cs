@@ -20,13 +20,13 @@ public sealed class LogCleaner(
 
     private readonly Lock _lock = new();
     private readonly CancellationTokenSource _stopping = new();
-    private readonly HashSet<Log> _busy = [];
+    private readonly HashSet<Log> _logsBeingCleaned = [];
 
     // Damaged logs are skipped until their next repair, because another pass would find the same damage.
-    private readonly HashSet<(Log Log, int Repairs)> _damaged = [];
+    private readonly HashSet<(Log Log, int Repairs)> _damagedLogs = [];
 
     // Logs whose pass failed are skipped until no other log needs a pass, so that one full disk does not stop compaction on the others.
-    private readonly HashSet<Log> _deferred = [];
+    private readonly HashSet<Log> _deferredLogs = [];
     private ImmutableArray<Task> _threads = [];
     private CleanerThrottle? _throttle;
 
@@ -42,11 +42,11 @@ public sealed class LogCleaner(
             // Create the throttle before the threads start, so that all of them share it.
             _ = Throttle;
             _threads = _threads.RemoveAll(thread => thread.IsCompleted);
-            for (var number = _threads.Length; number < Wanted(settings()); number++)
+            for (var number = _threads.Length; number < GetRequiredThreadCount(settings()); number++)
             {
                 var index = number;
                 var loop = SupervisedLoop.Restarts((error, pause) => StorageEvents.CleanerFailed(logger, error, pause));
-                _threads = _threads.Add(loop.StartThread("milena.cleaner", () => Run(index), _stopping.Token, ThreadPriority.BelowNormal));
+                _threads = _threads.Add(loop.StartThread("milena.cleaner", () => RunCleanerThread(index), _stopping.Token, ThreadPriority.BelowNormal));
             }
         }
     }
@@ -55,9 +55,9 @@ public sealed class LogCleaner(
     /// <returns>False if no log needs a pass.</returns>
     public bool CleanNext()
     {
-        while (Choose() is { } candidate)
+        while (ClaimDirtiestLog() is { } candidate)
         {
-            if (TryClean(candidate.Directory, candidate.Log, candidate.Cleanable)) return true;
+            if (TryCleanLog(candidate.Directory, candidate.Log, candidate.Cleanable)) return true;
         }
         return false;
     }
@@ -75,41 +75,41 @@ public sealed class LogCleaner(
     }
 
     /// <returns>False if the pass is postponed.</returns>
-    private bool TryClean(LogDirectory directory, Log log, in Cleanable cleanable)
+    private bool TryCleanLog(LogDirectory directory, Log log, in Cleanable cleanable)
     {
         var repairs = log.Repairs;
         try
         {
-            Clean(directory, log, cleanable);
+            RunCompactionPass(directory, log, cleanable);
         }
         catch (UncleanableLogException error)
         {
-            lock (_lock) _damaged.Add((log, repairs));
+            lock (_lock) _damagedLogs.Add((log, repairs));
             StorageEvents.Uncleanable(logger, log.TopicPartition, error.Message);
         }
         catch (Exception error) when (error.IsDiskError() || error is ObjectDisposedException)
         {
             // Log nothing for a failed log, which has reported to the error sink, or for a closed log, which is no longer the cleaner's concern.
             if (log.Failure is null && !log.IsClosed) StorageEvents.CleaningPutOff(logger, log.TopicPartition, error.Message);
-            lock (_lock) _deferred.Add(log);
+            lock (_lock) _deferredLogs.Add(log);
             return false;
         }
         catch
         {
             // Postpone the log. Otherwise the cleaner would choose it again and never reach the others.
-            lock (_lock) _deferred.Add(log);
+            lock (_lock) _deferredLogs.Add(log);
             throw;
         }
         finally
         {
-            lock (_lock) _busy.Remove(log);
+            lock (_lock) _logsBeingCleaned.Remove(log);
         }
         return true;
     }
 
-    private static int Wanted(CleanerSettings settings) => settings.Enable ? settings.Threads : 0;
+    private static int GetRequiredThreadCount(CleanerSettings settings) => settings.Enable ? settings.Threads : 0;
 
-    private void Run(int threadIndex)
+    private void RunCleanerThread(int threadIndex)
     {
         // .NET thread priorities have no effect on Linux. If the system rejects this call, the cleaner competes with client threads.
         if (OperatingSystem.IsLinux()) _ = LibC.SetPriority(which: 0, who: 0, Niceness);
@@ -117,7 +117,7 @@ public sealed class LogCleaner(
         while (!_stopping.IsCancellationRequested)
         {
             var currentSettings = settings();
-            if (threadIndex >= Wanted(currentSettings))
+            if (threadIndex >= GetRequiredThreadCount(currentSettings))
             {
                 return;
             }
@@ -137,7 +137,7 @@ public sealed class LogCleaner(
         foreach (var log in directories().SelectMany(directory => directory.Logs.Values)) log.Segments.TryDeleteFilesDue();
     }
 
-    private (LogDirectory Directory, Log Log, Cleanable Cleanable)? Choose()
+    private (LogDirectory Directory, Log Log, Cleanable Cleanable)? ClaimDirtiestLog()
     {
         lock (_lock)
         {
@@ -148,7 +148,7 @@ public sealed class LogCleaner(
             var movingPartitions = directories().SelectMany(directory => directory.Futures.Keys).ToHashSet();
             foreach (var directory in directories())
             {
-                _damaged.RemoveWhere(damaged => damaged.Log.IsClosed || damaged.Log.Repairs != damaged.Repairs);
+                _damagedLogs.RemoveWhere(damaged => damaged.Log.IsClosed || damaged.Log.Repairs != damaged.Repairs);
                 foreach (var log in directory.Logs.Values)
                 {
                     if (movingPartitions.Contains(log.TopicPartition) || IsExcludedFromCleaning(log)) continue;
@@ -167,19 +167,19 @@ public sealed class LogCleaner(
 
             if (chosen is null)
             {
-                _deferred.Clear();
+                _deferredLogs.Clear();
                 return null;
             }
 
-            _busy.Add(chosen.Value.Log);
+            _logsBeingCleaned.Add(chosen.Value.Log);
             return chosen;
         }
     }
 
     private bool IsExcludedFromCleaning(Log log) =>
-        _busy.Contains(log) || _damaged.Contains((log, log.Repairs)) || _deferred.Contains(log);
+        _logsBeingCleaned.Contains(log) || _damagedLogs.Contains((log, log.Repairs)) || _deferredLogs.Contains(log);
 
-    private void Clean(LogDirectory directory, Log log, in Cleanable cleanable)
+    private void RunCompactionPass(LogDirectory directory, Log log, in Cleanable cleanable)
     {
         var startTimestamp = clock.GetTimestamp();
         using var pass = new CompactionPass(

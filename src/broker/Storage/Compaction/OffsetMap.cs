@@ -12,7 +12,7 @@ internal sealed unsafe class OffsetMap : IDisposable
 {
     public const int EntryBytes = 24;
 
-    private readonly long _slots;
+    private readonly long _slotCount;
     private readonly long _capacity;
     private readonly long _seed;
     private Entry* _entries;
@@ -24,12 +24,12 @@ internal sealed unsafe class OffsetMap : IDisposable
     {
         var maxSlots = memoryBytes / EntryBytes;
         var neededSlots = (long)(maxKeys / loadFactor) + 2;
-        _slots = Math.Max(2, Math.Min(maxSlots, neededSlots));
+        _slotCount = Math.Max(2, Math.Min(maxSlots, neededSlots));
 
         // One slot always stays empty, so that every search ends.
-        _capacity = Math.Clamp((long)(_slots * loadFactor), 1, _slots - 1);
+        _capacity = Math.Clamp((long)(_slotCount * loadFactor), 1, _slotCount - 1);
         _seed = seed;
-        _entries = (Entry*)NativeMemory.AllocZeroed((nuint)_slots, EntryBytes);
+        _entries = (Entry*)NativeMemory.AllocZeroed((nuint)_slotCount, EntryBytes);
     }
 
     ~OffsetMap() => NativeMemory.Free(_entries);
@@ -43,7 +43,7 @@ internal sealed unsafe class OffsetMap : IDisposable
     /// <returns>False when the map is full and the key is not in it.</returns>
     public bool TryPut(ReadOnlySpan<byte> key, long offset)
     {
-        var entry = Find(key, out var hashHigh, out var hashLow);
+        var entry = FindSlot(key, out var hashHigh, out var hashLow);
         if (entry->OffsetPlusOne == 0)
         {
             if (Count == _capacity) return false;
@@ -56,7 +56,7 @@ internal sealed unsafe class OffsetMap : IDisposable
     }
 
     /// <returns>-1 when the key is not in the map.</returns>
-    public long OffsetOf(ReadOnlySpan<byte> key) => Find(key, out _, out _)->OffsetPlusOne - 1;
+    public long GetOffset(ReadOnlySpan<byte> key) => FindSlot(key, out _, out _)->OffsetPlusOne - 1;
 
     public void Dispose()
     {
@@ -66,7 +66,7 @@ internal sealed unsafe class OffsetMap : IDisposable
     }
 
     /// <summary>Finds the key's entry by linear probing, or else the empty slot where it belongs.</summary>
-    private Entry* Find(ReadOnlySpan<byte> key, out ulong hashHigh, out ulong hashLow)
+    private Entry* FindSlot(ReadOnlySpan<byte> key, out ulong hashHigh, out ulong hashLow)
     {
         ObjectDisposedException.ThrowIf(_entries is null, this);
         var hash = XxHash128.HashToUInt128(key, _seed);
@@ -74,7 +74,7 @@ internal sealed unsafe class OffsetMap : IDisposable
         hashLow = (ulong)hash;
 
         // The high half of the product maps the hash to a slot without a division.
-        var slot = (long)Math.BigMul(hashHigh, (ulong)_slots, out _);
+        var slot = (long)Math.BigMul(hashHigh, (ulong)_slotCount, out _);
         while (_entries[slot].OffsetPlusOne > 0)
         {
             if (_entries[slot].HashHigh == hashHigh && _entries[slot].HashLow == hashLow)
@@ -83,7 +83,7 @@ internal sealed unsafe class OffsetMap : IDisposable
             }
 
             slot++;
-            if (slot == _slots)
+            if (slot == _slotCount)
             {
                 slot = 0;
             }

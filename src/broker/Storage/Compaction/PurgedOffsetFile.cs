@@ -10,7 +10,7 @@ namespace Milena.Storage;
 /// </remarks>
 internal sealed class PurgedOffsetFile(LogFolder folder, long logEndOffset)
 {
-    private long _offset = Read(folder, logEndOffset);
+    private long _offset = ReadOffset(folder, logEndOffset);
 
     public long Offset => Volatile.Read(ref _offset);
 
@@ -24,20 +24,20 @@ internal sealed class PurgedOffsetFile(LogFolder folder, long logEndOffset)
             var offset = change(_offset);
             if (offset == _offset) return;
             ObjectDisposedException.ThrowIf(folder.IsClosed, typeof(Log));
-            TextCheckpoint.Write(folder.Disk, PathIn(folder), [offset.ToString(CultureInfo.InvariantCulture)], sync: true);
+            TextCheckpoint.Write(folder.Disk, GetFilePath(folder), [offset.ToString(CultureInfo.InvariantCulture)], sync: true);
             Volatile.Write(ref _offset, offset);
         }
     }
 
-    private static string PathIn(LogFolder folder) => Path.Combine(folder.FullPath, LogFiles.PurgedOffset);
+    private static string GetFilePath(LogFolder folder) => Path.Combine(folder.FullPath, LogFiles.PurgedOffset);
 
-    private static long Read(LogFolder folder, long logEndOffset)
+    private static long ReadOffset(LogFolder folder, long logEndOffset)
     {
-        var entries = TextCheckpoint.TryRead(folder.Disk, PathIn(folder), fields: 1);
+        var entries = TextCheckpoint.TryRead(folder.Disk, GetFilePath(folder), fields: 1);
         if (entries is []) return 0;
-        if (entries is [[var text]] && TextCheckpoint.TryLong(text, out var offset)) return offset;
+        if (entries is [[var text]] && TextCheckpoint.TryParseLong(text, out var offset)) return offset;
         // The file is damaged, so assume that any tombstone may be missing.
-        StorageEvents.Unreadable(folder.Environment.Logger, PathIn(folder));
+        StorageEvents.Unreadable(folder.Environment.Logger, GetFilePath(folder));
         return logEndOffset;
     }
 }

@@ -15,7 +15,7 @@ internal static class BusyFiles
     private const int WindowsFolderNotEmpty = unchecked((int)0x8007_0091);
 
     /// <summary>A scan of a small file ends within these pauses. They are short, because the caller may be an actor.</summary>
-    private static readonly int[] PausesMs = [1, 10, 40];
+    private static readonly int[] RetryDelaysMs = [1, 10, 40];
 
     public static void Run(string path, Action operation, bool isFolder = false)
     {
@@ -42,11 +42,11 @@ internal static class BusyFiles
                 // A folder in a file's place denies access too, and does not go away.
                 var isUnexpectedFolder = !isFolder && Directory.Exists(path);
                 if (isUnexpectedFolder || !IsInUse(path, error)) throw;
-                if (attempt == PausesMs.Length)
+                if (attempt == RetryDelaysMs.Length)
                 {
                     throw new IOException($"'{path}' seems to be open in another program: {error.Message}", Shortages.SharingViolation);
                 }
-                Thread.Sleep(PausesMs[attempt]);
+                Thread.Sleep(RetryDelaysMs[attempt]);
             }
         }
     }
@@ -55,10 +55,10 @@ internal static class BusyFiles
     {
         if (Shortages.Classify(error) == Shortage.FileInUse || error.HResult is UnixBusy or WindowsFolderNotEmpty) return true;
         var isDenied = error is UnauthorizedAccessException || error.HResult is UnixAccessDenied or WindowsAccessDenied;
-        return isDenied && MayCreateFilesIn(Path.GetDirectoryName(path)!);
+        return isDenied && CanCreateFilesIn(Path.GetDirectoryName(path)!);
     }
 
-    private static bool MayCreateFilesIn(string folder)
+    private static bool CanCreateFilesIn(string folder)
     {
         try
         {

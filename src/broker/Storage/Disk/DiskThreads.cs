@@ -13,9 +13,9 @@ public sealed class DiskThreads(string name, int max)
     private static readonly TimeSpan StartRetryDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly object _gate = new();
-    private readonly Queue<Task> _due = new();
-    private int _threads;
-    private int _idle;
+    private readonly Queue<Task> _queuedTasks = new();
+    private int _threadCount;
+    private int _idleThreadCount;
     private bool _isStopping;
     private bool _isStartPostponed;
 
@@ -32,7 +32,7 @@ public sealed class DiskThreads(string name, int max)
                 return task;
             }
 
-            _due.Enqueue(task);
+            _queuedTasks.Enqueue(task);
             WakeOrStartThread();
         }
 
@@ -46,7 +46,7 @@ public sealed class DiskThreads(string name, int max)
         {
             _isStopping = true;
             Monitor.PulseAll(_gate);
-            while (_threads > 0)
+            while (_threadCount > 0)
             {
                 Monitor.Wait(_gate);
             }
@@ -55,7 +55,7 @@ public sealed class DiskThreads(string name, int max)
 
     private void WakeOrStartThread()
     {
-        if (_due.Count <= _idle || _threads >= max || _isStartPostponed)
+        if (_queuedTasks.Count <= _idleThreadCount || _threadCount >= max || _isStartPostponed)
         {
             Monitor.Pulse(_gate);
             return;
@@ -63,8 +63,8 @@ public sealed class DiskThreads(string name, int max)
 
         try
         {
-            new Thread(Run) { IsBackground = true, Name = name }.Start();
-            _threads++;
+            new Thread(RunQueuedTasks) { IsBackground = true, Name = name }.Start();
+            _threadCount++;
         }
         catch (OutOfMemoryException)
         {
@@ -87,38 +87,38 @@ public sealed class DiskThreads(string name, int max)
         }
     }
 
-    private void Run()
+    private void RunQueuedTasks()
     {
-        while (Next() is { } task)
+        while (WaitForNextTask() is { } task)
         {
             task.RunSynchronously();
         }
     }
 
     /// <returns>Null when there was nothing to do for a while, or nothing is left to do before the stop: the thread ends.</returns>
-    private Task? Next()
+    private Task? WaitForNextTask()
     {
         lock (_gate)
         {
-            while (_due.Count == 0)
+            while (_queuedTasks.Count == 0)
             {
-                _idle++;
+                _idleThreadCount++;
                 var pulsed = false;
                 if (!_isStopping)
                 {
                     pulsed = Monitor.Wait(_gate, IdleTimeout);
                 }
 
-                _idle--;
-                if (!pulsed && _due.Count == 0)
+                _idleThreadCount--;
+                if (!pulsed && _queuedTasks.Count == 0)
                 {
-                    _threads--;
+                    _threadCount--;
                     Monitor.PulseAll(_gate);
                     return null;
                 }
             }
 
-            return _due.Dequeue();
+            return _queuedTasks.Dequeue();
         }
     }
 }

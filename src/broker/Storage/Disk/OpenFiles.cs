@@ -13,7 +13,7 @@ public sealed class OpenFiles(int max)
 
     /// <summary>The content of the queue. A file that its log has closed stays there, and must not take a second place when it opens again.</summary>
     private readonly HashSet<LazyFile> _queued = [];
-    private int _sweepCount = MinSweepCount;
+    private int _sweepThreshold = MinSweepCount;
 
     /// <summary>Frees a file descriptor.</summary>
     /// <returns>False when every file is in use.</returns>
@@ -21,7 +21,7 @@ public sealed class OpenFiles(int max)
     {
         lock (_lock)
         {
-            while (TryRemoveOne(out var wasOpen))
+            while (TryEvictOneFile(out var wasOpen))
             {
                 if (wasOpen) return true;
             }
@@ -44,10 +44,10 @@ public sealed class OpenFiles(int max)
         lock (_lock)
         {
             if (_queued.Add(file)) _files.Enqueue(file);
-            if (_files.Count >= _sweepCount) RemoveClosed();
+            if (_files.Count >= _sweepThreshold) RemoveClosedFiles();
             while (_files.Count > max)
             {
-                if (!TryRemoveOne(out _))
+                if (!TryEvictOneFile(out _))
                 {
                     break;
                 }
@@ -59,7 +59,7 @@ public sealed class OpenFiles(int max)
     }
 
     // The limit may be so high that it never removes the files of deleted segments. A sweep at each doubling costs constant time per file.
-    private void RemoveClosed()
+    private void RemoveClosedFiles()
     {
         for (var remaining = _files.Count; remaining > 0; remaining--)
         {
@@ -67,10 +67,10 @@ public sealed class OpenFiles(int max)
             if (file.IsClosed) _queued.Remove(file);
             else _files.Enqueue(file);
         }
-        _sweepCount = Math.Max(MinSweepCount, 2 * _files.Count);
+        _sweepThreshold = Math.Max(MinSweepCount, 2 * _files.Count);
     }
 
-    private bool TryRemoveOne(out bool wasOpen)
+    private bool TryEvictOneFile(out bool wasOpen)
     {
         // A file that was used since the last check gets a second chance, so each file may be checked twice.
         for (var remainingChecks = 2 * _files.Count; remainingChecks > 0; remainingChecks--)

@@ -14,7 +14,7 @@ public sealed class PhysicalDisk : IDisk
 
     public static PhysicalDisk Instance { get; } = new();
 
-    private static int HeldByAnother { get; } = GetLockConflictErrorCode();
+    private static int LockConflictErrorCode { get; } = GetLockConflictErrorCode();
 
     // Half for the logs; the other half is for connections and for what is open only for a moment.
     public OpenFiles OpenFiles { get; private init; } = new(max: FileDescriptors.Limit / 2);
@@ -23,7 +23,7 @@ public sealed class PhysicalDisk : IDisk
     public static PhysicalDisk WithOwnDescriptors(int count) => new() { OpenFiles = new OpenFiles(count) };
 
     public IDiskFile Open(string path, FileOpenMode opening) =>
-        WithDescriptor(() => new PhysicalFile(TryOpen(path, opening) ?? OpenThroughRuntime(path, opening)));
+        RetryOnDescriptorShortage(() => new PhysicalFile(TryOpenThroughLibC(path, opening) ?? OpenThroughRuntime(path, opening)));
 
     public bool IsReservedName(string name) => OperatingSystem.IsWindows() && FileNames.IsWindowsDevice(name);
 
@@ -61,11 +61,11 @@ public sealed class PhysicalDisk : IDisk
 
     public void MoveFolder(string from, string to) => BusyFiles.Run(from, () => Directory.Move(from, to), isFolder: true);
 
-    public IReadOnlyList<string> Files(string folder) => WithDescriptor(() => Directory.GetFiles(folder));
+    public IReadOnlyList<string> Files(string folder) => RetryOnDescriptorShortage(() => Directory.GetFiles(folder));
 
-    public IReadOnlyList<string> Folders(string folder) => WithDescriptor(() => Directory.GetDirectories(folder));
+    public IReadOnlyList<string> Folders(string folder) => RetryOnDescriptorShortage(() => Directory.GetDirectories(folder));
 
-    public void SyncFolder(string path) => WithDescriptor(() =>
+    public void SyncFolder(string path) => RetryOnDescriptorShortage(() =>
     {
         DiskSync.SyncFolder(path);
         return true;
@@ -78,18 +78,18 @@ public sealed class PhysicalDisk : IDisk
         return (drive.TotalSize, drive.AvailableFreeSpace);
     }
 
-    public IDiskVolume? TryOpenVolume(string folder) => WithDescriptor(() => LinuxVolume.TryOpen(folder));
+    public IDiskVolume? TryOpenVolume(string folder) => RetryOnDescriptorShortage(() => LinuxVolume.TryOpen(folder));
 
     public IDisposable? TryLock(string path)
     {
         try
         {
-            var file = WithDescriptor(() => new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None));
+            var file = RetryOnDescriptorShortage(() => new FileStream(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.None));
             if (TryLockForJava(file.SafeFileHandle)) return file;
             file.Dispose();
             return null;
         }
-        catch (IOException error) when (error.HResult == HeldByAnother)
+        catch (IOException error) when (error.HResult == LockConflictErrorCode)
         {
             return null;
         }
@@ -117,7 +117,7 @@ public sealed class PhysicalDisk : IDisk
 
     /// <summary>Opens a file with one system call. .NET adds four for an advisory lock that logs do not need.</summary>
     /// <returns>Null on other systems and after any error, for which .NET then throws its usual exception.</returns>
-    private static SafeFileHandle? TryOpen(string path, FileOpenMode opening)
+    private static SafeFileHandle? TryOpenThroughLibC(string path, FileOpenMode opening)
     {
         if (!OperatingSystem.IsLinux() || RuntimeInformation.ProcessArchitecture is not (Architecture.X64 or Architecture.Arm64)) return null;
         var access = opening switch
@@ -147,11 +147,11 @@ public sealed class PhysicalDisk : IDisk
         }
 
         // Ignore other errors, because some systems have no such lock. .NET ignores a missing flock in the same way.
-        return Marshal.GetLastPInvokeError() != HeldByAnother;
+        return Marshal.GetLastPInvokeError() != LockConflictErrorCode;
     }
 
     /// <exception cref="LogIOException">All file descriptors are in use. This is no disk failure.</exception>
-    private T WithDescriptor<T>(Func<T> open)
+    private T RetryOnDescriptorShortage<T>(Func<T> open)
     {
         while (true)
         {

@@ -28,7 +28,7 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
 
     private PooledBytes? _buffer;
     private int _bufferedFrom;
-    private int _buffered;
+    private int _bufferedBytes;
     private RecordBatchHeader _header;
 
     public ref readonly RecordBatchHeader Header => ref _header;
@@ -38,7 +38,7 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
     {
         get
         {
-            var bytes = Load(Position, _header.SizeInBytes, readBytes);
+            var bytes = LoadBytes(Position, _header.SizeInBytes, readBytes);
             if (bytes.IsEmpty)
             {
                 throw new IOException($"'{bounds.Segment.Path}' became shorter while it was read.");
@@ -91,7 +91,7 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
     /// <param name="needsBatch">True if the batch is read in any case, so that one read can bring it with its header.</param>
     public bool TryResume(long offset, int position, bool needsBatch)
     {
-        if (needsBatch) Load(position, RecordBatchHeader.Size, readBytes);
+        if (needsBatch) LoadBytes(position, RecordBatchHeader.Size, readBytes);
         if (!TryReadHeader(position, out var header) || header.BaseOffset != offset) return false;
         Next = position;
         NextOffset = offset;
@@ -114,7 +114,7 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
 
             return false;
         }
-        Fault = FaultAt(Next, out _header);
+        Fault = FindFaultAt(Next, out _header);
         if (Fault is not null) return false;
         Position = Next;
         Next += _header.SizeInBytes;
@@ -128,7 +128,7 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
     {
         var resumeOffset = bounds.EndOffset;
         var resumePosition = bounds.Size;
-        if (FindIntactBatch(out var position, out var header))
+        if (TryFindIntactBatch(out var position, out var header))
         {
             resumeOffset = header.BaseOffset;
             resumePosition = position;
@@ -150,13 +150,13 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
     {
         if (_buffer is not { } buffer || buffer.Capacity > maxCapacity || !IsBuffered(position, length)) return null;
         _buffer = null;
-        _buffered = 0;
+        _bufferedBytes = 0;
         return new BufferedRange(buffer, position - _bufferedFrom);
     }
 
     public void Dispose() => _buffer?.Dispose();
 
-    private bool IsBuffered(int position, int bytes) => position >= _bufferedFrom && position - _bufferedFrom <= _buffered - bytes;
+    private bool IsBuffered(int position, int bytes) => position >= _bufferedFrom && position - _bufferedFrom <= _bufferedBytes - bytes;
 
     /// <param name="header">The header of the batch at <see cref="Next"/>.</param>
     private bool IsContiguousWithNeighbours(in RecordBatchHeader header) =>
@@ -164,19 +164,19 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
         && TryReadHeader(Next + header.SizeInBytes, out var following)
         && following.BaseOffset == header.NextOffset;
 
-    private bool FindIntactBatch(out int position, out RecordBatchHeader header)
+    private bool TryFindIntactBatch(out int position, out RecordBatchHeader header)
     {
         // First trust the damaged batch's length, because its records may hold bytes that look like a batch.
         if (TryPeek(out var damaged))
         {
             position = Next + damaged.SizeInBytes;
-            if (FaultAt(position, out header) is null && header.BaseOffset <= damaged.NextOffset) return true;
+            if (FindFaultAt(position, out header) is null && header.BaseOffset <= damaged.NextOffset) return true;
         }
 
         // Then try every position at which a header would have the current magic byte.
-        for (position = Next + 1; !Load(position, RecordBatchHeader.Size, readBytes).IsEmpty; position++)
+        for (position = Next + 1; !LoadBytes(position, RecordBatchHeader.Size, readBytes).IsEmpty; position++)
         {
-            var candidates = _buffer!.Span[(position - _bufferedFrom + RecordBatchHeader.MagicAt).._buffered];
+            var candidates = _buffer!.Span[(position - _bufferedFrom + RecordBatchHeader.MagicAt).._bufferedBytes];
             var distance = candidates.IndexOf(RecordBatchHeader.CurrentMagic);
             if (distance < 0)
             {
@@ -185,7 +185,7 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
             }
 
             position += distance;
-            if (FaultAt(position, out header) is null && !MayBeRecordValue(position, header)) return true;
+            if (FindFaultAt(position, out header) is null && !MayBeRecordValue(position, header)) return true;
         }
         header = default;
         return false;
@@ -205,12 +205,12 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
             return false;
         }
 
-        var followingBytes = Load(end, RecordBatchHeader.Size, readBytes);
+        var followingBytes = LoadBytes(end, RecordBatchHeader.Size, readBytes);
         var isPreallocatedSpace = !followingBytes.IsEmpty && !followingBytes.ContainsAnyExcept((byte)0);
         return !isPreallocatedSpace;
     }
 
-    private string? FaultAt(int position, out RecordBatchHeader header)
+    private string? FindFaultAt(int position, out RecordBatchHeader header)
     {
         if (!TryReadHeader(position, out header)) return "bytes that are no whole batch";
         if (header.BaseOffset < NextOffset || !bounds.Segment.CanHold(header.LastOffset) || header.NextOffset > bounds.EndOffset)
@@ -219,8 +219,8 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
         if (epochs is null && header.LeaderEpoch < Epoch) return $"a batch of the earlier leader epoch {header.LeaderEpoch}";
         if (epochs?.EpochOf(header.LastOffset) is { } epoch && epoch != header.LeaderEpoch)
             return $"a batch of leader epoch {header.LeaderEpoch} in epoch {epoch}";
-        if (FaultByFollowing(position + header.SizeInBytes, header) is { } fault) return fault;
-        var batch = Load(position, header.SizeInBytes, readBytes);
+        if (CheckAgainstFollowingBatch(position + header.SizeInBytes, header) is { } fault) return fault;
+        var batch = LoadBytes(position, header.SizeInBytes, readBytes);
         if (batch.IsEmpty) return "a batch that ends too early";
         return RecordBatchHeader.ComputeCrc(batch) == header.Crc ? null : "a batch with a wrong CRC";
     }
@@ -229,7 +229,7 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
     /// An offset or epoch that damage has raised is still consistent with the previous batch. It shows only in the
     /// following batch, which would be valid without this one.
     /// </summary>
-    private string? FaultByFollowing(int end, in RecordBatchHeader header)
+    private string? CheckAgainstFollowingBatch(int end, in RecordBatchHeader header)
     {
         var isAfterGap = header.BaseOffset > NextOffset;
         var beginsEpoch = epochs is null && header.LeaderEpoch > Epoch;
@@ -238,7 +238,7 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
 
         if (end == bounds.Size)
         {
-            return beginsEpoch ? FaultOfRaisedEpoch(header, FollowingEpoch) : null;
+            return beginsEpoch ? CheckForRaisedEpoch(header, FollowingEpoch) : null;
         }
 
         if (!TryReadHeader(end, out var following))
@@ -254,10 +254,10 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
             return $"a batch with the offset {header.BaseOffset}";
         }
 
-        return beginsEpoch ? FaultOfRaisedEpoch(header, following.LeaderEpoch) : null;
+        return beginsEpoch ? CheckForRaisedEpoch(header, following.LeaderEpoch) : null;
     }
 
-    private string? FaultOfRaisedEpoch(in RecordBatchHeader header, int? followingEpoch)
+    private string? CheckForRaisedEpoch(in RecordBatchHeader header, int? followingEpoch)
     {
         if (followingEpoch is { } epoch && epoch < header.LeaderEpoch && epoch >= Math.Max(Epoch, 0))
         {
@@ -269,14 +269,14 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
 
     private bool TryReadHeader(int position, out RecordBatchHeader header)
     {
-        var bytes = Load(position, RecordBatchHeader.Size, BatchScanner.BufferBytes);
+        var bytes = LoadBytes(position, RecordBatchHeader.Size, BatchScanner.BufferBytes);
         return RecordBatchHeader.TryRead(bytes, out header) == ErrorCode.None
             && header.LastOffsetDelta >= 0
             && header.SizeInBytes <= bounds.Size - position;
     }
 
     /// <returns>Empty if the segment or its file ends earlier.</returns>
-    private Span<byte> Load(int position, int bytes, int readAhead)
+    private Span<byte> LoadBytes(int position, int bytes, int readAhead)
     {
         if (bytes > bounds.Size - position) return [];
         if (!IsBuffered(position, bytes))
@@ -288,7 +288,7 @@ internal sealed class BatchReader(SegmentBounds bounds, LeaderEpochs? epochs, in
             _buffer.Advance(bytesToRead);
             throttle?.Take(bytesToRead);
             _bufferedFrom = position;
-            _buffered = bounds.Segment.ReadIfPresent(position, _buffer.Span);
+            _bufferedBytes = bounds.Segment.ReadIfPresent(position, _buffer.Span);
         }
 
         if (!IsBuffered(position, bytes))

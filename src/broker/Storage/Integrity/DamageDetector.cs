@@ -5,7 +5,7 @@ namespace Milena.Storage;
 internal sealed class DamageDetector(LogFolder folder, LogSegments segments, LeaderEpochs epochs, Log reported)
 {
     /// <summary>Notes that a reader has met a fault.</summary>
-    public void Suspect(Segment segment)
+    public void MarkSuspect(Segment segment)
     {
         if (segment.IsSuspect) return;
         segment.IsSuspect = true;
@@ -13,20 +13,20 @@ internal sealed class DamageDetector(LogFolder folder, LogSegments segments, Lea
     }
 
     /// <summary>Marks the segment as suspect, unless the reader has stopped at damage that is known.</summary>
-    public void SuspectIfNew(Segment segment, BatchReader reader)
+    public void MarkSuspectIfDamageIsNew(Segment segment, BatchReader reader)
     {
         var isKnownDamage = segment.Damage.Any(
             range => range.Position <= reader.Next && reader.Next <= range.ResumePosition);
         if (!isKnownDamage)
         {
-            Suspect(segment);
+            MarkSuspect(segment);
         }
     }
 
     public void CheckSuspects(CancellationToken cancellationToken)
     {
         var unlimitedThrottle = new CleanerThrottle(folder.Environment.Clock, () => double.MaxValue, cancellationToken);
-        foreach (var segment in segments.All.Where(segment => segment.IsSuspect)) Check(segment, unlimitedThrottle);
+        foreach (var segment in segments.All.Where(segment => segment.IsSuspect)) CheckSegment(segment, unlimitedThrottle);
     }
 
     /// <summary>Checks all segments. A disk error fails the log, and is not thrown.</summary>
@@ -38,7 +38,7 @@ internal sealed class DamageDetector(LogFolder folder, LogSegments segments, Lea
             {
                 var wasClosed = segment.File.IsClosed;
                 var sizeBeforeCheck = segment.Size;
-                var isDamaged = Check(segment, throttle);
+                var isDamaged = CheckSegment(segment, throttle);
                 if (wasClosed && segment.Size == sizeBeforeCheck) segment.File.TryClose();
                 if (isDamaged) folder.Environment.Errors.DamageFound(reported);
             }
@@ -50,14 +50,14 @@ internal sealed class DamageDetector(LogFolder folder, LogSegments segments, Lea
     }
 
     /// <returns>Whether the segment is damaged.</returns>
-    private bool Check(Segment segment, CleanerThrottle throttle) => folder.Guard(() =>
+    private bool CheckSegment(Segment segment, CleanerThrottle throttle) => folder.Guard(() =>
     {
         int truncations;
         SegmentBounds bounds;
         bool isSealed;
         lock (segments.Lock)
         {
-            if (segments.BoundsOf(segment) is not { } found || !segment.TryAcquire()) return false;
+            if (segments.GetBounds(segment) is not { } found || !segment.TryAcquire()) return false;
             bounds = found;
             truncations = segments.Truncations;
             isSealed = segment != segments.Active;
@@ -78,7 +78,7 @@ internal sealed class DamageDetector(LogFolder folder, LogSegments segments, Lea
                 }
             }
 
-            return Record(segment, check, truncations);
+            return RecordCheckResult(segment, check, truncations);
         }
         finally
         {
@@ -87,7 +87,7 @@ internal sealed class DamageDetector(LogFolder folder, LogSegments segments, Lea
     });
 
     /// <returns>Whether the segment is damaged. False if it has changed during the check.</returns>
-    private bool Record(Segment segment, SegmentCheck check, int truncations)
+    private bool RecordCheckResult(Segment segment, SegmentCheck check, int truncations)
     {
         lock (segments.Lock)
         {

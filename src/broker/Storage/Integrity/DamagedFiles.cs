@@ -10,7 +10,7 @@ internal static class DamagedFiles
     /// <param name="offset">The first offset that belongs at the position.</param>
     public static void Keep(IDisk disk, Segment segment, int position, long offset)
     {
-        using var copy = disk.Open(FreePath(disk, segment.Folder, offset), FileOpenMode.ReadWrite);
+        using var copy = disk.Open(FindUnusedPath(disk, segment.Folder, offset), FileOpenMode.ReadWrite);
         var chunk = new byte[Math.Min(ChunkBytes, segment.Size - position)];
         var readPosition = position;
         while (readPosition < segment.Size)
@@ -29,7 +29,7 @@ internal static class DamagedFiles
     }
 
     /// <summary>Renames a whole segment's file. The caller deletes its indexes.</summary>
-    public static void Keep(IDisk disk, Segment segment) => disk.MoveFile(segment.Path, FreePath(disk, segment.Folder, segment.BaseOffset));
+    public static void Keep(IDisk disk, Segment segment) => disk.MoveFile(segment.Path, FindUnusedPath(disk, segment.Folder, segment.BaseOffset));
 
     /// <summary>Deletes the files that begin below the log's first segment: retention has passed them.</summary>
     public static void DeleteBelow(IDisk disk, string folder, long offset)
@@ -40,7 +40,7 @@ internal static class DamagedFiles
         }
     }
 
-    private static string FreePath(IDisk disk, string folder, long offset)
+    private static string FindUnusedPath(IDisk disk, string folder, long offset)
     {
         while (disk.FileExists(LogFiles.Path(folder, offset, Suffix))) offset++;
         return LogFiles.Path(folder, offset, Suffix);

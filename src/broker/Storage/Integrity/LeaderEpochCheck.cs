@@ -14,7 +14,7 @@ internal sealed class LeaderEpochCheck(LeaderEpochs epochs, List<Segment> segmen
             .Concat([startOffset, endOffset - 1])
             .Where(offset => offset >= startOffset && offset < endOffset)
             .Distinct();
-        return offsetsToCheck.All(Matches);
+        return offsetsToCheck.All(MatchesBatchAt);
     }
 
     /// <param name="latestEpoch">The limit for the log's last batch, which no other batch confirms; null if none is known.</param>
@@ -57,7 +57,7 @@ internal sealed class LeaderEpochCheck(LeaderEpochs epochs, List<Segment> segmen
         }
         else if (epochs.Starts.IsEmpty)
         {
-            var firstEpoch = EpochOfFirstBatch(batch, followingEpoch, oldHistory);
+            var firstEpoch = ChooseEpochOfFirstBatch(batch, followingEpoch, oldHistory);
             epochs.Assign(firstEpoch, batch.StartOffset, write: false);
         }
     }
@@ -66,7 +66,7 @@ internal sealed class LeaderEpochCheck(LeaderEpochs epochs, List<Segment> segmen
     /// The epoch for a first batch whose successor has a lower one. The list must begin with this batch, because reads do not check the epoch of
     /// a batch before the list's start. The old list tells which of the two headers is damaged; without it, the higher epoch counts as raised.
     /// </summary>
-    private int EpochOfFirstBatch(EpochStart first, int followingEpoch, EpochHistory oldHistory)
+    private int ChooseEpochOfFirstBatch(EpochStart first, int followingEpoch, EpochHistory oldHistory)
     {
         if (oldHistory.EpochOf(Math.Max(first.StartOffset, startOffset)) is not { } oldEpoch)
         {
@@ -77,7 +77,7 @@ internal sealed class LeaderEpochCheck(LeaderEpochs epochs, List<Segment> segmen
         return isPlausible ? oldEpoch : followingEpoch;
     }
 
-    private bool Matches(long offset)
+    private bool MatchesBatchAt(long offset)
     {
         var segment = segments.FindLast(segment => segment.BaseOffset <= offset)!;
         if (segment.IsDamagedAt(offset) || !segment.TryLocate(offset, segment.Size, out _, out var header))

@@ -11,16 +11,16 @@ namespace Milena.Storage;
 public sealed class LogRestore : IDisposable
 {
     private readonly Log _log;
-    private readonly ImmutableArray<SegmentBounds> _old;
+    private readonly ImmutableArray<SegmentBounds> _oldSegments;
     private readonly bool _keepsIntactBatches;
     private readonly ProducerStates _producers;
-    private readonly PooledBytes _pending = new(1 << 16);
-    private readonly List<CleanedSegment> _written = [];
-    private readonly List<AbortedTransaction> _aborted = [];
+    private readonly PooledBytes _writeBuffer = new(1 << 16);
+    private readonly List<CleanedSegment> _newSegments = [];
+    private readonly List<AbortedTransaction> _abortedTransactions = [];
     private readonly List<EpochStart> _epochs = [];
     private readonly Dictionary<long, byte[]> _snapshots = [];
-    private readonly IEnumerator<long> _missing;
-    private SegmentBounds _current;
+    private readonly IEnumerator<long> _missingRangeEnds;
+    private SegmentBounds _currentOldSegment;
     private CleanedSegment? _target;
 
     /// <summary>The offset after the last batch written.</summary>
@@ -31,18 +31,18 @@ public sealed class LogRestore : IDisposable
     internal LogRestore(Log log, ImmutableArray<SegmentBounds> old, bool keepsIntactBatches, ProducerStates producers, int truncations)
     {
         _log = log;
-        _old = old;
+        _oldSegments = old;
         _keepsIntactBatches = keepsIntactBatches;
         _producers = producers;
         Truncations = truncations;
-        _missing = CopyIntactBatches().GetEnumerator();
+        _missingRangeEnds = CopyIntactBatches().GetEnumerator();
     }
 
     /// <summary>The first offset that <see cref="Add"/> has to supply.</summary>
     public long MissingFrom { get; private set; }
 
     /// <summary>Where the missing records end. Exclusive.</summary>
-    public long MissingTo => _missing.Current;
+    public long MissingTo => _missingRangeEnds.Current;
 
     /// <summary>Whether records came from another replica.</summary>
     public bool HasCopied { get; private set; }
@@ -51,9 +51,9 @@ public sealed class LogRestore : IDisposable
     public ImmutableArray<DamagedRange> Lost { get; private set; } = [];
 
     internal int Truncations { get; }
-    internal Segment[] Old => [.. _old.Select(bounds => bounds.Segment)];
-    internal Segment[] New => [.. _written.Select(segment => segment.Segment)];
-    internal long EndOffset => _old[^1].EndOffset;
+    internal Segment[] Old => [.. _oldSegments.Select(bounds => bounds.Segment)];
+    internal Segment[] New => [.. _newSegments.Select(segment => segment.Segment)];
+    internal long EndOffset => _oldSegments[^1].EndOffset;
     internal IReadOnlyList<EpochStart> Epochs => _epochs;
 
     /// <summary>The producers' state at the end of each new segment, as in a snapshot file.</summary>
@@ -61,7 +61,7 @@ public sealed class LogRestore : IDisposable
 
     /// <summary>Copies intact batches up to the next range that is missing.</summary>
     /// <returns>False when the new segments are complete and durable.</returns>
-    public bool MoveToMissing() => _missing.MoveNext();
+    public bool MoveToMissing() => _missingRangeEnds.MoveNext();
 
     /// <summary>Takes another replica's batches from <see cref="MissingFrom"/> on. What lies after the missing range is ignored.</summary>
     /// <param name="commonEndOffset">The two logs have the same history below it.</param>
@@ -76,14 +76,14 @@ public sealed class LogRestore : IDisposable
             if (RecordBatchHeader.ComputeCrc(batch) != header.Crc || header.NextOffset <= MissingFrom) break;
 
             var startsInMissingRange = header.BaseOffset < MissingTo;
-            var nextOffset = startsInMissingRange ? Math.Min(header.NextOffset, _current.EndOffset) : MissingTo;
+            var nextOffset = startsInMissingRange ? Math.Min(header.NextOffset, _currentOldSegment.EndOffset) : MissingTo;
             if (nextOffset > commonEndOffset) break;
 
             if (startsInMissingRange)
             {
                 if (FitsCurrentSegment(header))
                 {
-                    Append(header, batch);
+                    AppendBatch(header, batch);
                 }
                 else if (header.RecordCount > 0)
                 {
@@ -101,12 +101,12 @@ public sealed class LogRestore : IDisposable
     /// <summary>Leaves the missing range out, as a gap in the offsets. Only its transaction markers are written again.</summary>
     public void GiveUp()
     {
-        var markers = LostMarkers.Of(_log, _producers, Math.Max(MissingFrom, _endOffset), MissingTo);
+        var markers = LostMarkers.Reconstruct(_log, _producers, Math.Max(MissingFrom, _endOffset), MissingTo);
         var openProducerIds = _producers.Producers.Values
             .Where(producer => producer.InTransaction)
             .Select(producer => producer.ProducerId);
         var producerList = string.Join(", ", openProducerIds);
-        var reason = $"damage in {Path.GetFileName(_current.Segment.Path)}";
+        var reason = $"damage in {Path.GetFileName(_currentOldSegment.Segment.Path)}";
         if (markers is null && producerList.Length > 0)
         {
             reason += $"; the outcome of a transaction may be lost with them, for the producers {producerList}";
@@ -124,18 +124,18 @@ public sealed class LogRestore : IDisposable
     /// <summary>Deletes the new files unless they were installed.</summary>
     public void Dispose()
     {
-        _missing.Dispose();
-        foreach (var bounds in _old) _log.Segments.Release(bounds.Segment);
-        _pending.Dispose();
-        foreach (var segment in _written) segment.Dispose();
+        _missingRangeEnds.Dispose();
+        foreach (var bounds in _oldSegments) _log.Segments.Release(bounds.Segment);
+        _writeBuffer.Dispose();
+        foreach (var segment in _newSegments) segment.Dispose();
     }
 
     private bool FitsCurrentSegment(in RecordBatchHeader header)
     {
         // A log whose start lies inside a batch holds the whole batch.
-        var beginsLog = _written.Count == 0 && header.BaseOffset < _log.LogStartOffset;
+        var beginsLog = _newSegments.Count == 0 && header.BaseOffset < _log.LogStartOffset;
         var hasValidStart = header.BaseOffset >= _endOffset || beginsLog;
-        return hasValidStart && header.NextOffset <= _current.EndOffset;
+        return hasValidStart && header.NextOffset <= _currentOldSegment.EndOffset;
     }
 
     private void AppendTransactionMarker(long offset, long producerId, ControlRecordType type)
@@ -147,23 +147,23 @@ public sealed class LogRestore : IDisposable
 
         var marker = new EndTransactionMarker(type, coordinatorEpoch);
         var batch = RecordBatchBuilder.BuildMarker(marker, timestamp, producerId, producerEpoch, offset);
-        RecordBatchHeader.SetLeaderEpoch(batch, EpochAt(offset));
-        Append(batch);
+        RecordBatchHeader.SetLeaderEpoch(batch, GetLeaderEpochAt(offset));
+        AppendBatch(batch);
     }
 
     /// <returns>The end of each missing range, again and again until the caller has supplied the range.</returns>
     private IEnumerable<long> CopyIntactBatches()
     {
-        foreach (var bounds in _old)
+        foreach (var bounds in _oldSegments)
         {
-            _current = bounds;
+            _currentOldSegment = bounds;
             _endOffset = bounds.Segment.BaseOffset;
             MissingFrom = Math.Max(_endOffset, _log.LogStartOffset);
             using var reader = new BatchReader(bounds, _log.LeaderEpochs);
             var isComplete = false;
             while (_keepsIntactBatches)
             {
-                var overlaps = CopyFrom(reader);
+                var overlaps = CopyUntilFaultOrOverlap(reader);
                 isComplete = !overlaps && reader.Fault is null;
                 if (reader.Fault is null) break;
                 var damageEndOffset = reader.SkipDamage().To;
@@ -171,49 +171,49 @@ public sealed class LogRestore : IDisposable
             }
             while (!isComplete && MissingFrom < bounds.EndOffset) yield return bounds.EndOffset;
             if (_endOffset < bounds.EndOffset) AppendEmptyBatch(bounds.EndOffset - 1);
-            FinishTarget();
+            FinishTargetSegment();
         }
     }
 
     /// <returns>True if it stopped at a batch that overlaps those of the other replica.</returns>
-    private bool CopyFrom(BatchReader reader)
+    private bool CopyUntilFaultOrOverlap(BatchReader reader)
     {
         while (reader.MoveNext())
         {
             if (reader.Header.BaseOffset < _endOffset) return true;
-            Append(reader.Header, reader.Batch);
+            AppendBatch(reader.Header, reader.Batch);
             MissingFrom = Math.Max(MissingFrom, _endOffset);
         }
         return false;
     }
 
     /// <summary>A segment must end where the next one begins, or it counts as damaged.</summary>
-    private void AppendEmptyBatch(long offset) => Append(EmptyBatch.Create(offset, offsets: 1, EpochAt(offset)));
+    private void AppendEmptyBatch(long offset) => AppendBatch(EmptyBatch.Create(offset, offsets: 1, GetLeaderEpochAt(offset)));
 
-    private int EpochAt(long offset)
+    private int GetLeaderEpochAt(long offset)
     {
         var epochInLog = _log.LeaderEpochs.EpochOf(offset) ?? 0;
         var lastWrittenEpoch = _epochs.Count > 0 ? _epochs[^1].Epoch : 0;
         return Math.Max(epochInLog, lastWrittenEpoch);
     }
 
-    private void Append(byte[] batch)
+    private void AppendBatch(byte[] batch)
     {
         _ = RecordBatchHeader.TryRead(batch, out var header);
-        Append(header, batch);
+        AppendBatch(header, batch);
     }
 
-    private void Append(in RecordBatchHeader header, ReadOnlySpan<byte> batch)
+    private void AppendBatch(in RecordBatchHeader header, ReadOnlySpan<byte> batch)
     {
         var settings = _log.Settings;
         // The missing range may be several deleted segments.
-        var maxBytes = Math.Max(settings.SegmentBytes, _current.Size);
+        var maxBytes = Math.Max(settings.SegmentBytes, _currentOldSegment.Size);
         if (_target is not null)
         {
             var isFull = (long)_target.Size + batch.Length > maxBytes;
             if (isFull || !_target.Segment.CanHold(header.LastOffset))
             {
-                FinishTarget();
+                FinishTargetSegment();
             }
         }
 
@@ -221,8 +221,8 @@ public sealed class LogRestore : IDisposable
         {
             var fitsRelativeOffset = header.LastOffset - _endOffset <= int.MaxValue;
             var baseOffset = fitsRelativeOffset ? Math.Min(_endOffset, header.BaseOffset) : header.BaseOffset;
-            _target = new CleanedSegment(_log.Environment, _current.Segment, settings.IndexIntervalBytes, _pending, throttle: null, baseOffset);
-            _written.Add(_target);
+            _target = new CleanedSegment(_log.Environment, _currentOldSegment.Segment, settings.IndexIntervalBytes, _writeBuffer, throttle: null, baseOffset);
+            _newSegments.Add(_target);
         }
         _target.Append(batch);
         _endOffset = header.NextOffset;
@@ -242,27 +242,27 @@ public sealed class LogRestore : IDisposable
         if (completedTransaction is { Aborted: true } aborted)
         {
             var lastStableOffset = _producers.LastStableOffset(aborted);
-            _aborted.Add(
+            _abortedTransactions.Add(
                 new AbortedTransaction(aborted.ProducerId, aborted.FirstOffset, aborted.LastOffset, lastStableOffset));
         }
     }
 
-    private void FinishTarget()
+    private void FinishTargetSegment()
     {
         var target = _target!;
 
         // If batches were left out, an intact old index lists the aborted transactions more reliably than a replay.
-        IEnumerable<AbortedTransaction> aborted = _aborted;
-        if (!Lost.IsEmpty && _current.Segment.Transactions.Verify())
+        IEnumerable<AbortedTransaction> aborted = _abortedTransactions;
+        if (!Lost.IsEmpty && _currentOldSegment.Segment.Transactions.Verify())
         {
-            aborted = _current.Segment.Transactions.Entries();
+            aborted = _currentOldSegment.Segment.Transactions.Entries();
         }
 
         foreach (var transaction in aborted.Where(entry => entry.LastOffset >= target.Segment.BaseOffset && entry.LastOffset < _endOffset))
         {
             target.Append(transaction);
         }
-        _aborted.Clear();
+        _abortedTransactions.Clear();
         target.Finish();
         _target = null;
         if (Lost.IsEmpty) _snapshots[_endOffset] = ProducerSnapshot.Write(_producers.Producers.Values);

@@ -19,7 +19,7 @@ public sealed class LogScrubber(Func<IEnumerable<Log>> logs, ScrubSettings setti
     private static readonly TimeSpan MaxFirstPause = TimeSpan.FromSeconds(30);
 
     private readonly CancellationTokenSource _stopping = new();
-    private readonly ChangeSignal _passed = new();
+    private readonly ChangeSignal _passCompleted = new();
     private Task _thread = Task.CompletedTask;
     private long _passes;
 
@@ -27,13 +27,13 @@ public sealed class LogScrubber(Func<IEnumerable<Log>> logs, ScrubSettings setti
     public long Passes => Interlocked.Read(ref _passes);
 
     /// <summary>Completes when <see cref="Passes"/> has grown.</summary>
-    internal Task NextPass() => _passed.Next();
+    internal Task NextPass() => _passCompleted.Next();
 
     public void Start()
     {
         if (settings.BytesPerSecond <= 0) return;
         var loop = SupervisedLoop.Restarts((error, pause) => StorageEvents.ScrubFailed(logger, error, pause));
-        _thread = loop.StartThread("milena.scrub", Run, _stopping.Token, ThreadPriority.BelowNormal);
+        _thread = loop.StartThread("milena.scrub", RunScrubLoop, _stopping.Token, ThreadPriority.BelowNormal);
     }
 
     public void Dispose()
@@ -42,7 +42,7 @@ public sealed class LogScrubber(Func<IEnumerable<Log>> logs, ScrubSettings setti
         _thread.Wait();
     }
 
-    private void Run()
+    private void RunScrubLoop()
     {
         var throttle = new CleanerThrottle(clock, () => settings.BytesPerSecond, _stopping.Token);
         var pause = settings.Interval < MaxFirstPause ? settings.Interval : MaxFirstPause;
@@ -50,7 +50,7 @@ public sealed class LogScrubber(Func<IEnumerable<Log>> logs, ScrubSettings setti
         {
             foreach (var log in logs().ToList()) log.DamageDetector.Scrub(throttle);
             Interlocked.Increment(ref _passes);
-            _passed.Notify();
+            _passCompleted.Notify();
             pause = settings.Interval;
         }
     }

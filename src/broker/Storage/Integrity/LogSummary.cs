@@ -30,7 +30,7 @@ internal sealed record LogSummary(
     long GapsBelow, uint EpochsChecksum, bool MayBeIncomplete, long ExpectedEndOffset, ImmutableArray<SegmentSummary> Segments)
 {
     private const int Version = 0;
-    private const int Fields = 5;
+    private const int FieldsPerLine = 5;
 
     /// <summary>Null if the file is missing or damaged.</summary>
     public static LogSummary? TryRead(IDisk disk, string folder)
@@ -40,7 +40,7 @@ internal sealed record LogSummary(
         var bytes = disk.ReadAll(path).AsSpan();
         var checksumLineStart = bytes.TrimEnd((byte)'\n').LastIndexOf((byte)'\n') + 1;
         var body = bytes[..checksumLineStart];
-        if (body.IsEmpty || !bytes[checksumLineStart..].SequenceEqual(ChecksumLine(body))) return null;
+        if (body.IsEmpty || !bytes[checksumLineStart..].SequenceEqual(CreateChecksumLine(body))) return null;
 
         var lines = Encoding.ASCII.GetString(body).Split('\n', StringSplitOptions.RemoveEmptyEntries);
         var rows = lines.Select(ParseLine).ToList();
@@ -49,7 +49,7 @@ internal sealed record LogSummary(
             return null;
         }
 
-        if (rows.Exists(row => row.Length != Fields))
+        if (rows.Exists(row => row.Length != FieldsPerLine))
         {
             return null;
         }
@@ -71,7 +71,7 @@ internal sealed record LogSummary(
             text.Append(CultureInfo.InvariantCulture, $"{baseOffset} {size} {entries} {timestamp} {transactions}\n");
         }
         var body = Encoding.ASCII.GetBytes(text.ToString());
-        byte[] bytes = [.. body, .. ChecksumLine(body)];
+        byte[] bytes = [.. body, .. CreateChecksumLine(body)];
         var path = Path.Combine(folder, LogFiles.Summary);
         var isUnchanged = disk.FileLength(path) == bytes.Length && disk.ReadAll(path).AsSpan().SequenceEqual(bytes);
         if (!isUnchanged)
@@ -90,6 +90,6 @@ internal sealed record LogSummary(
         LargestTimestamp: row[3],
         TransactionsChecksum: (uint)row[4]);
 
-    private static byte[] ChecksumLine(ReadOnlySpan<byte> body) =>
+    private static byte[] CreateChecksumLine(ReadOnlySpan<byte> body) =>
         Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{Crc32C.Compute(body)}\n"));
 }

@@ -12,7 +12,7 @@ internal static class LostMarkers
 {
     /// <param name="before">The producers' state at <paramref name="from"/>.</param>
     /// <returns>In the order of their offsets. Null if a transaction index is damaged too.</returns>
-    public static SortedList<long, (long ProducerId, ControlRecordType Type)>? Of(Log log, ProducerStates before, long from, long to)
+    public static SortedList<long, (long ProducerId, ControlRecordType Type)>? Reconstruct(Log log, ProducerStates before, long from, long to)
     {
         var markers = new SortedList<long, (long, ControlRecordType)>();
         var segments = log.Segments.All;
@@ -25,7 +25,7 @@ internal static class LostMarkers
         var aborted = log.AbortedTransactions(from, long.MaxValue);
         foreach (var entry in aborted.Where(entry => entry.LastOffset < to)) markers[entry.LastOffset] = (entry.ProducerId, ControlRecordType.Abort);
         var offset = from;
-        foreach (var producerId in Committed(before, from, currentProducers, aborted))
+        foreach (var producerId in FindCommittedProducers(before, from, currentProducers, aborted))
         {
             while (markers.ContainsKey(offset)) offset++;
             if (offset < to) markers[offset] = (producerId, ControlRecordType.Commit);
@@ -40,7 +40,7 @@ internal static class LostMarkers
     /// If a transaction was committed after the lost range, an extra commit marker only splits it. The range may have
     /// too few offsets for all markers, so the transactions that would otherwise be aborted or stay open come first.
     /// </remarks>
-    private static IEnumerable<long> Committed(
+    private static IEnumerable<long> FindCommittedProducers(
         ProducerStates before,
         long offset,
         Dictionary<long, ProducerDescription> currentProducers,

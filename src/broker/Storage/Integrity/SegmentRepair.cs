@@ -53,7 +53,7 @@ internal sealed class SegmentRepair(
         {
             if (restore.Truncations != segments.Truncations || !segments.HasSealed(oldSegments)) return;
             if (!restore.Lost.IsEmpty) KeepDamagedFiles(oldSegments);
-            if (LacksEarlierTransactions(oldSegments[0])) Array.ForEach(restore.New, DistrustReplay);
+            if (LacksEarlierTransactions(oldSegments[0])) Array.ForEach(restore.New, MarkReplayedAcrossDamage);
             segments.Swap(oldSegments, restore.New);
             // The other replica may have compacted less. Counting a truncation also ends a compaction pass that has read the old segments.
             if (restore.HasCopied) compaction.LowerCleanedOffset(oldSegments[0].BaseOffset);
@@ -94,7 +94,7 @@ internal sealed class SegmentRepair(
         return segment.WasReplayedAcrossDamage || !folder.Disk.FileExists(folder.SnapshotPath(segment.BaseOffset));
     }
 
-    private static void DistrustReplay(Segment segment)
+    private static void MarkReplayedAcrossDamage(Segment segment)
     {
         segment.Transactions.MarkDamaged();
         segment.NeedsRewrite = true;
@@ -117,7 +117,7 @@ internal sealed class SegmentRepair(
     private void RestoreProducers(LogRestore restore)
     {
         var disk = folder.Disk;
-        var nextSegment = segments.All[LogSegments.Floor(segments.All, restore.EndOffset)];
+        var nextSegment = segments.All[LogSegments.FindFloorIndex(segments.All, restore.EndOffset)];
         if (!restore.Snapshots.TryGetValue(restore.EndOffset, out var restoredSnapshot)) return;
 
         var matchesStoredState = HasSameOpenTransactions(folder.SnapshotPath(restore.EndOffset), restoredSnapshot);
@@ -137,7 +137,7 @@ internal sealed class SegmentRepair(
         }
         else if (!matchesStoredState)
         {
-            DistrustReplay(nextSegment);
+            MarkReplayedAcrossDamage(nextSegment);
         }
     }
 
@@ -155,9 +155,9 @@ internal sealed class SegmentRepair(
         }
 
         var restoredStates = ProducerSnapshot.TryRead(restoredSnapshot)!;
-        return OpenTransactions(storedStates).SetEquals(OpenTransactions(restoredStates));
+        return GetOpenTransactions(storedStates).SetEquals(GetOpenTransactions(restoredStates));
     }
 
-    private static HashSet<(long, long)> OpenTransactions(List<ProducerState> states) =>
+    private static HashSet<(long, long)> GetOpenTransactions(List<ProducerState> states) =>
         [.. states.Where(producer => producer.InTransaction).Select(producer => (producer.ProducerId, producer.TransactionFirstOffset))];
 }

@@ -12,7 +12,7 @@ public static class KeyBatches
     public static ErrorCode Read(Log log, in KeyEntry entry, PooledBytes batch)
     {
         batch.Clear();
-        if (TryReadAtHint(log, entry, batch)) return ErrorCode.None;
+        if (TryReadAtHintedPosition(log, entry, batch)) return ErrorCode.None;
         using var slice = log.Read(entry.Offset, long.MaxValue, maxBytes: 0, atLeastOneBatch: true, out var info);
         if (slice is null) return info.Error;
 
@@ -46,7 +46,7 @@ public static class KeyBatches
     public static ReadOnlySpan<byte> AppendIdOf(scoped in RecordView record) => KeyTable.AppendIdOf(record);
 
     /// <summary>From this offset on, no cleaner has changed the log or is changing it.</summary>
-    internal static long UncompactedFrom(Log log)
+    internal static long GetFirstUncompactedOffset(Log log)
     {
         var compactedOffset = log.CompactedOffset;
         var isCompacted = log.Settings.CleanupPolicy.HasFlag(CleanupPolicies.Compact);
@@ -66,12 +66,12 @@ public static class KeyBatches
             && RecordBatchHeader.ComputeCrc(bytes) == header.Crc;
     }
 
-    private static bool TryReadAtHint(Log log, in KeyEntry entry, PooledBytes batch)
+    private static bool TryReadAtHintedPosition(Log log, in KeyEntry entry, PooledBytes batch)
     {
         var segments = log.Segments.All;
-        if (entry.Position == KeyEntry.NoPosition || entry.Offset < Math.Max(log.LogStartOffset, UncompactedFrom(log))) return false;
+        if (entry.Position == KeyEntry.NoPosition || entry.Offset < Math.Max(log.LogStartOffset, GetFirstUncompactedOffset(log))) return false;
         if (log.Failure is not null || entry.Offset < segments[0].BaseOffset) return false;
-        var segment = segments[LogSegments.Floor(segments, entry.Offset)];
+        var segment = segments[LogSegments.FindFloorIndex(segments, entry.Offset)];
         if (!segment.TryAcquire()) return false;
         try
         {

@@ -9,7 +9,7 @@ namespace Milena.Storage;
 /// <remarks>A failure here never fails the log, because the index can be rebuilt. Nothing is changed in the folder of a closed log.</remarks>
 internal sealed class KeyFiles(Log log)
 {
-    private const int WrittenPages = 32;
+    private const int PagesPerWrite = 32;
 
     private LogFolder Folder => log.Segments.Folder;
 
@@ -26,7 +26,7 @@ internal sealed class KeyFiles(Log log)
     /// <summary>Opens the runs that follow each other and describe this log, and deletes all others.</summary>
     public KeyRun[] Load()
     {
-        var paths = Paths();
+        var paths = ListRunPaths();
         List<KeyRun> intactRuns = [];
         foreach (var path in paths)
         {
@@ -39,7 +39,7 @@ internal sealed class KeyFiles(Log log)
         foreach (var run in intactRuns.OrderBy(run => run.Range.From).ThenByDescending(run => run.Range.To))
         {
             var continuesChain = chain.Count == 0 || chain[^1].Range.To == run.Range.From;
-            if (continuesChain && Describes(run.Range))
+            if (continuesChain && MatchesLog(run.Range))
             {
                 chain.Add(run);
             }
@@ -58,7 +58,7 @@ internal sealed class KeyFiles(Log log)
         var temporaryPath = path + LogFiles.TemporarySuffix;
         try
         {
-            using (var file = WhileOpen(() => Folder.Disk.Open(temporaryPath, FileOpenMode.ReadWrite)))
+            using (var file = RunWhileLogIsOpen(() => Folder.Disk.Open(temporaryPath, FileOpenMode.ReadWrite)))
             {
                 file.SetLength(0);
                 WriteContent(file, range, sorted, maxCount, cancellationToken);
@@ -90,7 +90,7 @@ internal sealed class KeyFiles(Log log)
         }
     }
 
-    public void DeleteAll() => Paths().ForEach(Delete);
+    public void DeleteAll() => ListRunPaths().ForEach(Delete);
 
     /// <param name="path">A run's file is named <c>{from}-{to}.keys</c>.</param>
     private static bool IsRunEndingAbove(string path, long offset)
@@ -104,8 +104,8 @@ internal sealed class KeyFiles(Log log)
         return long.TryParse(endText, CultureInfo.InvariantCulture, out var runEndOffset) && runEndOffset > offset;
     }
 
-    private List<string> Paths() =>
-        WhileOpen(() => Folder.Disk.Files(Folder.FullPath).Where(path => path.EndsWith(KeyRun.Suffix, StringComparison.Ordinal)).ToList());
+    private List<string> ListRunPaths() =>
+        RunWhileLogIsOpen(() => Folder.Disk.Files(Folder.FullPath).Where(path => path.EndsWith(KeyRun.Suffix, StringComparison.Ordinal)).ToList());
 
     private void Delete(string path)
     {
@@ -115,7 +115,7 @@ internal sealed class KeyFiles(Log log)
         }
     }
 
-    private T WhileOpen<T>(Func<T> function)
+    private T RunWhileLogIsOpen<T>(Func<T> function)
     {
         lock (Folder.CloseLock)
         {
@@ -126,12 +126,12 @@ internal sealed class KeyFiles(Log log)
 
     /// <summary>Whether the log still has the records from which a run was made.</summary>
     /// <remarks>Kafka and earlier versions truncate a log without <see cref="DeleteAbove"/>.</remarks>
-    private bool Describes(in KeyRange range)
+    private bool MatchesLog(in KeyRange range)
     {
         var lastOffset = range.To - 1;
         if (lastOffset < log.LogStartOffset) return true;
         if (range.To > log.LogEndOffset || log.LeaderEpochs.EpochOf(lastOffset) != range.LastEpoch) return false;
-        if (lastOffset < KeyBatches.UncompactedFrom(log)) return true;
+        if (lastOffset < KeyBatches.GetFirstUncompactedOffset(log)) return true;
 
         // A single broker that has lost records may write others in the same epoch, so compare the CRC too.
         using var batch = new PooledBytes(RecordBatchHeader.Size);
@@ -149,7 +149,7 @@ internal sealed class KeyFiles(Log log)
     private void WriteContent(IDiskFile file, KeyRange range, IEnumerable<KeyEntry> sorted, long maxCount, CancellationToken cancellationToken)
     {
         var stride = (maxCount / KeyRun.PageEntries / KeyRun.MaxFences) + 1;
-        var buffer = new byte[WrittenPages * KeyRun.PageBytes];
+        var buffer = new byte[PagesPerWrite * KeyRun.PageBytes];
         List<ulong> fences = [];
         long count = 0;
         long writtenPages = 0;
@@ -158,7 +158,7 @@ internal sealed class KeyFiles(Log log)
             var (page, slot) = Math.DivRem(count, KeyRun.PageEntries);
             count++;
 
-            var isBufferFull = page == writtenPages + WrittenPages;
+            var isBufferFull = page == writtenPages + PagesPerWrite;
             if (isBufferFull) WritePagesUpTo(page);
             if (slot == 0 && page % stride == 0) fences.Add(entry.Hash.High);
 
@@ -179,7 +179,7 @@ internal sealed class KeyFiles(Log log)
             for (var index = writtenPages; index < endPage; index++)
             {
                 var page = buffer.AsSpan((int)(index - writtenPages) * KeyRun.PageBytes, KeyRun.PageBytes);
-                MemoryMarshal.Write(page[^sizeof(uint)..], KeyRun.ChecksumOf(page, range, index));
+                MemoryMarshal.Write(page[^sizeof(uint)..], KeyRun.ComputePageChecksum(page, range, index));
             }
             file.Write(writtenPages * KeyRun.PageBytes, buffer.AsSpan(0, (int)(endPage - writtenPages) * KeyRun.PageBytes));
             writtenPages = endPage;

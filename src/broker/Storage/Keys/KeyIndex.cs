@@ -36,11 +36,11 @@ public sealed class KeyIndex
     private KeyRun[] _runs = [];
 
     /// <summary>The table that is being written to a run. It no longer changes.</summary>
-    private KeyTable? _frozen;
+    private KeyTable? _frozenTable;
 
     /// <summary>Null while the index is not loaded.</summary>
     private KeyTable? _table;
-    private KeyRun? _damaged;
+    private KeyRun? _damagedRun;
     private int _truncations;
 
     internal KeyIndex(Log log)
@@ -59,13 +59,13 @@ public sealed class KeyIndex
     }
 
     /// <summary>Whether <see cref="Merge"/> has work.</summary>
-    public bool IsMergeDue => KeyMerge.Choose(Volatile.Read(ref _runs), _log.HighWatermark).Length > 0;
+    public bool IsMergeDue => KeyMerge.ChooseRunsToMerge(Volatile.Read(ref _runs), _log.HighWatermark).Length > 0;
 
     private bool IsLoaded => _table is not null && _truncations == _log.Segments.Truncations;
 
-    private long Start => _runs.Length > 0 ? _runs[0].Range.From : InMemoryStartOffset;
+    private long StartOffset => _runs.Length > 0 ? _runs[0].Range.From : InMemoryStartOffset;
 
-    private long InMemoryStartOffset => (_frozen ?? _table!).Range.From;
+    private long InMemoryStartOffset => (_frozenTable ?? _table!).Range.From;
 
     // Lookups
 
@@ -77,7 +77,7 @@ public sealed class KeyIndex
     {
         lock (_lock)
         {
-            if (!IsLoaded || Start > start || !CatchUpInline(end))
+            if (!IsLoaded || StartOffset > start || !TryCatchUpInline(end))
             {
                 return -1;
             }
@@ -96,8 +96,8 @@ public sealed class KeyIndex
             entry = null;
             lock (_lock)
             {
-                if (!Covers(start, below)) return false;
-                entry = _table!.FindLast(hash, below) ?? _frozen?.FindLast(hash, below);
+                if (!CoversRange(start, below)) return false;
+                entry = _table!.FindLast(hash, below) ?? _frozenTable?.FindLast(hash, below);
                 runs = _runs;
             }
             try
@@ -116,7 +116,7 @@ public sealed class KeyIndex
             }
             catch (Exception error) when (error is KeyRunDamagedException or ObjectDisposedException)
             {
-                OnUnreadable(error);
+                HandleUnreadableRun(error);
             }
         }
     }
@@ -131,8 +131,8 @@ public sealed class KeyIndex
             entries = [];
             lock (_lock)
             {
-                if (!Covers(from, below)) return false;
-                _frozen?.Collect(hash, from, entriesInMemory);
+                if (!CoversRange(from, below)) return false;
+                _frozenTable?.Collect(hash, from, entriesInMemory);
                 _table!.Collect(hash, from, entriesInMemory);
                 runs = _runs;
             }
@@ -145,7 +145,7 @@ public sealed class KeyIndex
             }
             catch (Exception error) when (error is KeyRunDamagedException or ObjectDisposedException)
             {
-                OnUnreadable(error);
+                HandleUnreadableRun(error);
             }
         }
     }
@@ -157,17 +157,17 @@ public sealed class KeyIndex
     {
         lock (_lock)
         {
-            if (!IsLoaded || InMemoryStartOffset > offset || !CatchUpInline(_log.LogEndOffset))
+            if (!IsLoaded || InMemoryStartOffset > offset || !TryCatchUpInline(_log.LogEndOffset))
             {
                 return false;
             }
 
-            if (_table!.Has(hash, offset, onlyTransactional))
+            if (_table!.HasEntryFrom(hash, offset, onlyTransactional))
             {
                 return false;
             }
 
-            return _frozen is null || !_frozen.Has(hash, offset, onlyTransactional);
+            return _frozenTable is null || !_frozenTable.HasEntryFrom(hash, offset, onlyTransactional);
         }
     }
 
@@ -182,7 +182,7 @@ public sealed class KeyIndex
         lock (_lock)
         {
             var hasObsoleteRun = _runs.Length > 0 && _runs[0].Range.To <= keepFrom;
-            return !Covers(start, _log.LogEndOffset) || IsFlushDue(flushEntries) || hasObsoleteRun;
+            return !CoversRange(start, _log.LogEndOffset) || IsFlushDue(flushEntries) || hasObsoleteRun;
         }
     }
 
@@ -194,7 +194,7 @@ public sealed class KeyIndex
             if (!IsLoaded) return false;
             var table = _table!;
             var isFull = table.Count >= flushEntries || table.LogBytes >= MaxTableLogBytes;
-            if (_frozen is not null || isFull)
+            if (_frozenTable is not null || isFull)
             {
                 return true;
             }
@@ -215,16 +215,16 @@ public sealed class KeyIndex
     /// <exception cref="ObjectDisposedException">The log is closed.</exception>
     public bool Advance(long start, long keepFrom, int flushEntries, CancellationToken cancellationToken)
     {
-        if (End < 0) Load(start);
+        if (End < 0) LoadRuns(start);
         KeyRun[] obsoleteRuns;
         lock (_lock)
         {
             if (!IsLoaded) return true;
-            if (Start > start || _table!.Range.To < start)
+            if (StartOffset > start || _table!.Range.To < start)
             {
                 obsoleteRuns = _runs;
                 _runs = [];
-                _frozen = null;
+                _frozenTable = null;
                 _table = new KeyTable(start, _log.Environment.MonotonicMs);
             }
             else
@@ -243,11 +243,11 @@ public sealed class KeyIndex
             {
                 if (!IsLoaded || _table!.Range.To >= end) return false;
 
-                var bytesRead = ReadChunk();
+                var bytesRead = IndexNextChunk();
                 if (bytesRead < 0) return false;
             }
         }
-        Flush(cancellationToken);
+        FlushTable(cancellationToken);
         return true;
     }
 
@@ -259,7 +259,7 @@ public sealed class KeyIndex
         {
             if (!IsLoaded || _table!.Range.To != readAt) return;
             if (batches.IsEmpty) _table.SkipTo(emptyUntil);
-            else Add(batches, KeyEntry.NoPosition);
+            else AddBatches(batches, KeyEntry.NoPosition);
         }
     }
 
@@ -275,7 +275,7 @@ public sealed class KeyIndex
             truncations = _truncations;
         }
 
-        var parts = KeyMerge.Choose(runs, _log.HighWatermark);
+        var parts = KeyMerge.ChooseRunsToMerge(runs, _log.HighWatermark);
         // Runs that are about to be deleted would leave a gap before a merged run that begins at keepFrom.
         if (parts.Length == 0 || runs[0].Range.To <= keepFrom) return;
         var range = parts[^1].Range with { From = Math.Max(parts[0].Range.From, keepFrom) };
@@ -287,7 +287,7 @@ public sealed class KeyIndex
         }
         catch (Exception error) when (error is KeyRunDamagedException or ObjectDisposedException)
         {
-            OnUnreadable(error);
+            HandleUnreadableRun(error);
             return;
         }
 
@@ -315,12 +315,12 @@ public sealed class KeyIndex
         {
             foreach (var run in _runs) run.Dispose();
             _runs = [];
-            _frozen = null;
+            _frozenTable = null;
             _table = null;
         }
     }
 
-    private bool Covers(long start, long end) => IsLoaded && Start <= start && _table!.Range.To >= end;
+    private bool CoversRange(long start, long end) => IsLoaded && StartOffset <= start && _table!.Range.To >= end;
 
     // A follower cannot read a segment again once only tiered storage has it.
     private bool MustFlushBeforeTiering(KeyTable table)
@@ -350,22 +350,22 @@ public sealed class KeyIndex
     }
 
     /// <summary>A damaged run unloads the index. A disposed one was replaced, and needs nothing.</summary>
-    private void OnUnreadable(Exception error)
+    private void HandleUnreadableRun(Exception error)
     {
         lock (_lock)
         {
             if (error is not KeyRunDamagedException { Run: var run } || !_runs.Contains(run)) return;
             StorageEvents.KeyRunDamaged(_log.Environment.Logger, run.Path, error.Message);
-            _damaged = run;
+            _damagedRun = run;
             Close();
         }
     }
 
-    private void Load(long start)
+    private void LoadRuns(long start)
     {
         Close();
-        if (_damaged is { } damaged) _files.Delete([damaged]);
-        _damaged = null;
+        if (_damagedRun is { } damaged) _files.Delete([damaged]);
+        _damagedRun = null;
         int truncations;
         // Under the lock, so that no truncation is half done.
         lock (_log.Segments.Lock) truncations = _log.Segments.Truncations;
@@ -381,21 +381,21 @@ public sealed class KeyIndex
         }
     }
 
-    private void Flush(CancellationToken cancellationToken)
+    private void FlushTable(CancellationToken cancellationToken)
     {
         KeyTable frozen;
         int truncations;
         lock (_lock)
         {
             if (!IsLoaded) return;
-            if (_frozen is null)
+            if (_frozenTable is null)
             {
                 var nextTable = new KeyTable(_table!.Range.To, _log.Environment.MonotonicMs);
-                _frozen = _table;
+                _frozenTable = _table;
                 _table = nextTable;
             }
 
-            frozen = _frozen;
+            frozen = _frozenTable;
             truncations = _truncations;
         }
         var entries = frozen.ToArray();
@@ -403,17 +403,17 @@ public sealed class KeyIndex
         var run = _files.Write(frozen.Range, entries, entries.Length, truncations, cancellationToken);
         lock (_lock)
         {
-            if (IsLoaded && _frozen == frozen)
+            if (IsLoaded && _frozenTable == frozen)
             {
                 _runs = [.. _runs, run];
-                _frozen = null;
+                _frozenTable = null;
                 return;
             }
         }
         _files.Delete([run]);
     }
 
-    private bool CatchUpInline(long end)
+    private bool TryCatchUpInline(long end)
     {
         if (end - _table!.Range.To > MaxInlineOffsets) return false;
 
@@ -422,7 +422,7 @@ public sealed class KeyIndex
         {
             if (totalBytes > MaxInlineBytes || _table.Count >= MaxTableEntries) return false;
 
-            var bytesRead = ReadChunk();
+            var bytesRead = IndexNextChunk();
             if (bytesRead < 0) return false;
             totalBytes += bytesRead;
         }
@@ -430,7 +430,7 @@ public sealed class KeyIndex
     }
 
     /// <returns>The bytes that were read from the log; -1 if it cannot be followed now.</returns>
-    private int ReadChunk()
+    private int IndexNextChunk()
     {
         var from = _table!.Range.To;
         // The log publishes its end just before the bytes, so only a gap in a segment that was sealed before the read is final.
@@ -450,11 +450,11 @@ public sealed class KeyIndex
 
         // After a truncation, these may no longer be the bytes that the log has checked.
         if (!IsLoaded) return -1;
-        Add(chunk.Span, info.Start.Position);
+        AddBatches(chunk.Span, info.Start.Position);
         return _table.Range.To > from ? chunk.Length : -1;
     }
 
-    private void Add(ReadOnlySpan<byte> batches, int position)
+    private void AddBatches(ReadOnlySpan<byte> batches, int position)
     {
         try
         {

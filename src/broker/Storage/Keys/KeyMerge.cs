@@ -8,7 +8,7 @@ internal static class KeyMerge
     /// how often an entry is written, grow with the logarithm of the entries.
     /// </summary>
     /// <param name="highWatermark">Later runs are left out, so that a truncation never costs a large run.</param>
-    public static KeyRun[] Choose(KeyRun[] runs, long highWatermark)
+    public static KeyRun[] ChooseRunsToMerge(KeyRun[] runs, long highWatermark)
     {
         var end = Array.FindLastIndex(runs, run => run.Range.To <= highWatermark) + 1;
         var first = end;
@@ -76,7 +76,7 @@ internal static class KeyMerge
             .ToList();
 
         // Read this offset after the list, because retention and compaction remove aborted transactions from it.
-        var listIsCompleteFrom = Math.Max(log.LogStartOffset, KeyBatches.UncompactedFrom(log));
+        var listIsCompleteFrom = Math.Max(log.LogStartOffset, KeyBatches.GetFirstUncompactedOffset(log));
         var nextAborted = 0;
         var abortedUntil = -1L;
         foreach (ref var entry in entries.AsSpan(firstUndecided))

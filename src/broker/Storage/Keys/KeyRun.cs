@@ -32,7 +32,7 @@ internal sealed class KeyRun : IDisposable
     /// Hashes are uniform, so interpolation search mostly finds the page at once. Many entries of one key mislead it,
     /// so binary search takes over after this many probes.
     /// </summary>
-    private const int GuessedProbes = 3;
+    private const int MaxInterpolationProbes = 3;
 
     private readonly Lock _lock = new();
     private readonly LazyFile _file;
@@ -55,7 +55,7 @@ internal sealed class KeyRun : IDisposable
 
     public long Count => _footer.Count;
 
-    private long Pages => (Count + PageEntries - 1) / PageEntries;
+    private long PageCount => (Count + PageEntries - 1) / PageEntries;
 
     /// <returns>Null if the file is damaged, of another format, or of another topic.</returns>
     public static KeyRun? TryOpen(IDisk disk, string path, Guid topicId)
@@ -80,7 +80,7 @@ internal sealed class KeyRun : IDisposable
     }
 
     /// <summary>Covers the page's place too, so that a page of another file or position is noticed.</summary>
-    public static uint ChecksumOf(ReadOnlySpan<byte> page, in KeyRange range, long index)
+    public static uint ComputePageChecksum(ReadOnlySpan<byte> page, in KeyRange range, long index)
     {
         const long GoldenRatioPrime = 0x9E3779B1L;
         var seed = (uint)(index + (range.To * GoldenRatioPrime) + range.From) ^ range.LastCrc;
@@ -92,9 +92,9 @@ internal sealed class KeyRun : IDisposable
         if (Count == 0 || below <= Range.From) return null;
         var target = new KeyEntry(hash, below);
         Span<byte> buffer = stackalloc byte[PageBytes];
-        var page = FindPage(target, buffer);
-        var entries = EntriesOf(page, buffer);
-        var index = CountBefore(entries, target) - 1;
+        var page = FindAndLoadPage(target, buffer);
+        var entries = GetPageEntries(page, buffer);
+        var index = CountEntriesBefore(entries, target) - 1;
         if (index < 0 || entries[index].Hash != hash)
         {
             return null;
@@ -109,33 +109,33 @@ internal sealed class KeyRun : IDisposable
         if (Count == 0 || fromOffset >= Range.To || found.Count >= maxCount) return;
         var target = new KeyEntry(hash, fromOffset);
         Span<byte> buffer = stackalloc byte[PageBytes];
-        var page = FindPage(target, buffer);
+        var page = FindAndLoadPage(target, buffer);
         while (true)
         {
-            var entries = EntriesOf(page, buffer);
-            foreach (ref readonly var entry in entries[CountBefore(entries, target)..])
+            var entries = GetPageEntries(page, buffer);
+            foreach (ref readonly var entry in entries[CountEntriesBefore(entries, target)..])
             {
                 if (entry.Hash != hash || found.Count >= maxCount) return;
                 found.Add(entry);
             }
 
             page++;
-            if (page == Pages) return;
-            Read(page, buffer);
+            if (page == PageCount) return;
+            ReadAndVerifyPages(page, buffer);
         }
     }
 
     public IEnumerable<KeyEntry> Scan()
     {
-        var buffer = new byte[Math.Min(ScanPages, Pages) * PageBytes];
+        var buffer = new byte[Math.Min(ScanPages, PageCount) * PageBytes];
         for (var index = 0L; index < Count; index++)
         {
             var (page, slot) = Math.DivRem(index, PageEntries);
             var pageInBuffer = page % ScanPages;
             if (slot == 0 && pageInBuffer == 0)
             {
-                var pagesToRead = (int)Math.Min(ScanPages, Pages - page);
-                Read(page, buffer.AsSpan(0, pagesToRead * PageBytes));
+                var pagesToRead = (int)Math.Min(ScanPages, PageCount - page);
+                ReadAndVerifyPages(page, buffer.AsSpan(0, pagesToRead * PageBytes));
             }
 
             var position = (pageInBuffer * PageBytes) + (slot * KeyEntry.Size);
@@ -148,7 +148,7 @@ internal sealed class KeyRun : IDisposable
         lock (_lock) _file.Dispose();
     }
 
-    private static int CountBefore(ReadOnlySpan<KeyEntry> entries, in KeyEntry target)
+    private static int CountEntriesBefore(ReadOnlySpan<KeyEntry> entries, in KeyEntry target)
     {
         var low = 0;
         var high = entries.Length;
@@ -177,13 +177,13 @@ internal sealed class KeyRun : IDisposable
     }
 
     /// <summary>Finds the last page that has an entry before the target, or else the first page, and leaves it in the buffer.</summary>
-    private long FindPage(in KeyEntry target, Span<byte> buffer)
+    private long FindAndLoadPage(in KeyEntry target, Span<byte> buffer)
     {
         var targetHash = target.Hash.High;
         var lowFence = Math.Max(0, CountFences(targetHash, includesEqual: false) - 1);
         var highFence = CountFences(targetHash, includesEqual: true);
         var lowPage = lowFence * _footer.Stride;
-        var highPage = Math.Min(Pages, highFence * _footer.Stride) - 1;
+        var highPage = Math.Min(PageCount, highFence * _footer.Stride) - 1;
         double lowHash = _fences[lowFence];
         double highHash = highFence < _fences.Length ? _fences[highFence] : ulong.MaxValue;
         var bestPage = lowPage;
@@ -191,14 +191,14 @@ internal sealed class KeyRun : IDisposable
         for (var probe = 0; lowPage <= highPage; probe++)
         {
             var fraction = 0.5;
-            if (probe < GuessedProbes && highHash > lowHash)
+            if (probe < MaxInterpolationProbes && highHash > lowHash)
             {
                 fraction = Math.Clamp((targetHash - lowHash) / (highHash - lowHash), 0, 1);
             }
 
             loadedPage = Math.Min(highPage, lowPage + (long)(fraction * (highPage - lowPage + 1)));
-            Read(loadedPage, buffer);
-            var entries = EntriesOf(loadedPage, buffer);
+            ReadAndVerifyPages(loadedPage, buffer);
+            var entries = GetPageEntries(loadedPage, buffer);
             if (!entries[0].IsBefore(target))
             {
                 highPage = loadedPage - 1;
@@ -210,14 +210,14 @@ internal sealed class KeyRun : IDisposable
             lowPage = loadedPage + 1;
             lowHash = entries[^1].Hash.High;
         }
-        if (loadedPage != bestPage) Read(bestPage, buffer);
+        if (loadedPage != bestPage) ReadAndVerifyPages(bestPage, buffer);
         return bestPage;
     }
 
-    private ReadOnlySpan<KeyEntry> EntriesOf(long page, ReadOnlySpan<byte> bytes) =>
+    private ReadOnlySpan<KeyEntry> GetPageEntries(long page, ReadOnlySpan<byte> bytes) =>
         MemoryMarshal.Cast<byte, KeyEntry>(bytes)[..(int)Math.Min(PageEntries, Count - (page * PageEntries))];
 
-    private void Read(long firstPage, Span<byte> pages)
+    private void ReadAndVerifyPages(long firstPage, Span<byte> pages)
     {
         try
         {
@@ -237,7 +237,7 @@ internal sealed class KeyRun : IDisposable
         for (var index = firstPage; !pages.IsEmpty; index++, pages = pages[PageBytes..])
         {
             var page = pages[..PageBytes];
-            if (ChecksumOf(page, Range, index) != MemoryMarshal.Read<uint>(page[^sizeof(uint)..]))
+            if (ComputePageChecksum(page, Range, index) != MemoryMarshal.Read<uint>(page[^sizeof(uint)..]))
             {
                 throw new KeyRunDamagedException(this, $"the checksum of page {index} does not match");
             }

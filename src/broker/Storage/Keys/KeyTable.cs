@@ -13,11 +13,11 @@ internal sealed class KeyTable(long from, long createdMs)
     private readonly List<KeyEntry> _entries = [];
 
     /// <summary>For each entry, the one before it with the same hash.</summary>
-    private readonly List<int> _previous = [];
-    private readonly Dictionary<KeyHash, int> _last = [];
+    private readonly List<int> _previousIndexes = [];
+    private readonly Dictionary<KeyHash, int> _lastIndexByHash = [];
 
     /// <summary>What <see cref="FindLast"/> has found last, so that a walk back over many entries does not start over at each step.</summary>
-    private int _found = None;
+    private int _lastFoundIndex = None;
 
     public KeyRange Range { get; private set; } = new(from, from, None, 0);
 
@@ -76,10 +76,10 @@ internal sealed class KeyTable(long from, long createdMs)
 
     public KeyEntry? FindLast(KeyHash hash, long below)
     {
-        var canResume = _found != None && _entries[_found].Hash == hash && _entries[_found].Offset >= below;
-        var index = canResume ? _found : _last.GetValueOrDefault(hash, None);
-        while (index != None && _entries[index].Offset >= below) index = _previous[index];
-        _found = index;
+        var canResume = _lastFoundIndex != None && _entries[_lastFoundIndex].Hash == hash && _entries[_lastFoundIndex].Offset >= below;
+        var index = canResume ? _lastFoundIndex : _lastIndexByHash.GetValueOrDefault(hash, None);
+        while (index != None && _entries[index].Offset >= below) index = _previousIndexes[index];
+        _lastFoundIndex = index;
         return index == None ? null : _entries[index];
     }
 
@@ -87,23 +87,23 @@ internal sealed class KeyTable(long from, long createdMs)
     public void Collect(KeyHash hash, long fromOffset, List<KeyEntry> found)
     {
         var first = found.Count;
-        var index = _last.GetValueOrDefault(hash, None);
+        var index = _lastIndexByHash.GetValueOrDefault(hash, None);
         while (index != None && _entries[index].Offset >= fromOffset)
         {
             found.Add(_entries[index]);
-            index = _previous[index];
+            index = _previousIndexes[index];
         }
         found.Reverse(first, found.Count - first);
     }
 
     /// <summary>Whether a hash has an entry from an offset on.</summary>
-    public bool Has(KeyHash hash, long fromOffset, bool onlyTransactional)
+    public bool HasEntryFrom(KeyHash hash, long fromOffset, bool onlyTransactional)
     {
-        var index = _last.GetValueOrDefault(hash, None);
+        var index = _lastIndexByHash.GetValueOrDefault(hash, None);
         while (index != None && _entries[index].Offset >= fromOffset)
         {
             if (!onlyTransactional || _entries[index].MayBeAborted) return true;
-            index = _previous[index];
+            index = _previousIndexes[index];
         }
         return false;
     }
@@ -113,8 +113,8 @@ internal sealed class KeyTable(long from, long createdMs)
 
     private void Add(in KeyEntry entry)
     {
-        ref var lastIndex = ref CollectionsMarshal.GetValueRefOrAddDefault(_last, entry.Hash, out var exists);
-        _previous.Add(exists ? lastIndex : None);
+        ref var lastIndex = ref CollectionsMarshal.GetValueRefOrAddDefault(_lastIndexByHash, entry.Hash, out var exists);
+        _previousIndexes.Add(exists ? lastIndex : None);
         lastIndex = _entries.Count;
         _entries.Add(entry);
     }

@@ -16,7 +16,7 @@ internal abstract class AssignedGroup<TMember>(string id) : EpochGroup<TMember>(
 
     public override bool IsSubscribedTo(string topic) => _subscribers.ContainsKey(topic);
 
-    public PartitionSet TargetOf(string memberId) => _targets.GetValueOrDefault(memberId, PartitionSet.Empty);
+    public PartitionSet GetTarget(string memberId) => _targets.GetValueOrDefault(memberId, PartitionSet.Empty);
 
     /// <summary>Sets a member's target assignment. An empty assignment is treated like none.</summary>
     public void SetTarget(string memberId, PartitionSet? share)
@@ -35,11 +35,11 @@ internal abstract class AssignedGroup<TMember>(string id) : EpochGroup<TMember>(
     {
         if (TryGetMember(member.Id, out var former))
         {
-            Count(former, -1);
+            AdjustSubscriberCounts(former, -1);
         }
 
         base.Set(member);
-        Count(member, 1);
+        AdjustSubscriberCounts(member, 1);
     }
 
     public override bool RemoveMember(string memberId, [NotNullWhen(true)] out TMember? member)
@@ -49,7 +49,7 @@ internal abstract class AssignedGroup<TMember>(string id) : EpochGroup<TMember>(
             return false;
         }
 
-        Count(member, -1);
+        AdjustSubscriberCounts(member, -1);
         return true;
     }
 
@@ -66,7 +66,7 @@ internal abstract class AssignedGroup<TMember>(string id) : EpochGroup<TMember>(
         }
 
         _topicsSeen = cluster.TopicsByName;
-        hash = HashOf(SubscribedTopics, cluster);
+        hash = ComputeTopicsHash(SubscribedTopics, cluster);
         return hash != TopicsHash;
     }
 
@@ -74,16 +74,16 @@ internal abstract class AssignedGroup<TMember>(string id) : EpochGroup<TMember>(
     protected virtual IEnumerable<string> TopicsOf(TMember member) => member.Topics;
 
     /// <summary>Counts the subscribers of each topic again. Needed when subscriptions change without a change of the members.</summary>
-    protected void Recount()
+    protected void RecountSubscribers()
     {
         _subscribers.Clear();
         foreach (var member in Members)
         {
-            Count(member, 1);
+            AdjustSubscriberCounts(member, 1);
         }
     }
 
-    private void Count(TMember member, int delta)
+    private void AdjustSubscriberCounts(TMember member, int delta)
     {
         foreach (var topic in TopicsOf(member))
         {

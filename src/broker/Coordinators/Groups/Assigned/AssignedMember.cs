@@ -21,6 +21,6 @@ internal abstract record AssignedMember(
     public string? InstanceId { get; init; }
 
     /// <summary>Whether the member subscribes to the topics that the other one does.</summary>
-    public bool HasTopicsOf(AssignedMember other) =>
+    public bool HasSameTopics(AssignedMember other) =>
         ReferenceEquals(Topics, other.Topics) || Topics.SequenceEqual(other.Topics, StringComparer.Ordinal);
 }

@@ -25,7 +25,7 @@ internal abstract class EpochGroup<TMember>(string id) : Group(id)
     where TMember : class, IEpochMember
 {
     /// <summary>The multiplier of the topic hash. Any odd number with well-spread bits works.</summary>
-    private const ulong Mixer = 0x9E3779B97F4A7C15;
+    private const ulong HashMultiplier = 0x9E3779B97F4A7C15;
 
     private readonly OrderedDictionary<string, TMember> _members = new(StringComparer.Ordinal);
     private long? _emptySinceMs;
@@ -56,7 +56,7 @@ internal abstract class EpochGroup<TMember>(string id) : Group(id)
     public bool TryGetMember(string memberId, [NotNullWhen(true)] out TMember? member) => _members.TryGetValue(memberId, out member);
 
     /// <summary>Notes that the last member has left, or that the group was loaded without members.</summary>
-    public void Emptied(long nowMs) => _emptySinceMs = nowMs;
+    public void MarkEmpty(long nowMs) => _emptySinceMs = nowMs;
 
     /// <summary>Adds a member, or replaces the member that has the same id.</summary>
     public virtual void Set(TMember member) => _members[member.Id] = member;
@@ -114,7 +114,7 @@ internal abstract class EpochGroup<TMember>(string id) : Group(id)
     /// A hash that is equal on all nodes and independent of the order of the names. It covers only what an assignor sees: the topics and their
     /// partition counts.
     /// </summary>
-    protected static long HashOf(IEnumerable<string> topics, MetadataImage cluster)
+    protected static long ComputeTopicsHash(IEnumerable<string> topics, MetadataImage cluster)
     {
         var sum = 0UL;
         Span<byte> id = stackalloc byte[16];
@@ -124,7 +124,7 @@ internal abstract class EpochGroup<TMember>(string id) : Group(id)
             {
                 topic.Id.TryWriteBytes(id);
                 var hash = BitConverter.ToUInt64(id) ^ (BitConverter.ToUInt64(id[8..]) * 31) ^ (uint)topic.Partitions.Length;
-                hash = (hash ^ (hash >> 33)) * Mixer;
+                hash = (hash ^ (hash >> 33)) * HashMultiplier;
                 sum += hash ^ (hash >> 29);
             }
         }
@@ -133,7 +133,7 @@ internal abstract class EpochGroup<TMember>(string id) : Group(id)
     }
 
     /// <param name="details">What only this kind of group records.</param>
-    protected GroupSnapshot SnapshotWith(Func<TMember, string> describe, string details)
+    protected GroupSnapshot CreateSnapshot(Func<TMember, string> describe, string details)
     {
         var lines = Members.OrderBy(member => member.Id, StringComparer.Ordinal).Select(describe)
             .Append($"assignment={AssignmentEpoch} at {AssignedAtMs}, topics={TopicsHash}, {details}");

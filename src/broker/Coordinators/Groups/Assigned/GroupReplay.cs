@@ -51,5 +51,5 @@ internal abstract class GroupReplay<TGroup>(GroupTable groups, Func<string, TGro
         where TKey : class, IMessage<TKey>, IRecordKey, new() =>
         _handlers.Add(new TKey().KeyType, (keyBytes, _) => TKey.TryRead(keyBytes, 0, out var _));
 
-    protected void Forget(TGroup group) => groups.Forget<TGroup>(group.Id);
+    protected void Forget(TGroup group) => groups.RemoveKeepingOffsets<TGroup>(group.Id);
 }

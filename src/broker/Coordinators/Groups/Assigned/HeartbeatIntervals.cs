@@ -9,7 +9,7 @@ namespace Milena.Coordinators.Groups.Assigned;
 /// </remarks>
 internal static class HeartbeatIntervals
 {
-    private static readonly TimeSpan Shortest = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan MinInterval = TimeSpan.FromMilliseconds(200);
 
     /// <param name="configured">The group's interval. The result is never longer.</param>
     /// <param name="delay">The time for which the member's assignment is known not to change.</param>
@@ -21,7 +21,7 @@ internal static class HeartbeatIntervals
             return configured;
         }
 
-        var shortIntervalTicks = Math.Max(Shortest.Ticks, delay.Ticks);
+        var shortIntervalTicks = Math.Max(MinInterval.Ticks, delay.Ticks);
         return TimeSpan.FromTicks(Math.Min(configured.Ticks, shortIntervalTicks));
     }
 }

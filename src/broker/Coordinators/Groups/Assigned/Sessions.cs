@@ -36,7 +36,7 @@ internal sealed class Sessions(string kind)
 
     /// <summary>Handles a timer that has fired.</summary>
     /// <returns>True if the deadline has passed. If the deadline was moved, another timer is set.</returns>
-    public bool IsOver(TimerName timer, in Step step)
+    public bool TryExpire(TimerName timer, in Step step)
     {
         if (!_sessions.TryGetValue(timer, out var session))
         {

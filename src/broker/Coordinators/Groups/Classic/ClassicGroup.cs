@@ -155,7 +155,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
         }
 
         LeaderId ??= member.Id;
-        Count(member.Protocols, 1);
+        AdjustProtocolCounts(member.Protocols, 1);
         PendingJoins.Remove(member.Id);
     }
 
@@ -168,7 +168,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
             return;
         }
 
-        Count(member.Protocols, -1);
+        AdjustProtocolCounts(member.Protocols, -1);
         if (member.AwaitingJoin is not null)
         {
             MembersAwaitingJoin--;
@@ -214,9 +214,9 @@ internal sealed class ClassicGroup(string id) : Group(id)
 
     public void SetProtocols(ClassicMember member, IReadOnlyList<GroupProtocol> protocols)
     {
-        Count(member.Protocols, -1);
+        AdjustProtocolCounts(member.Protocols, -1);
         member.Protocols = protocols;
-        Count(protocols, 1);
+        AdjustProtocolCounts(protocols, 1);
     }
 
     public void SetAwaitingJoin(ClassicMember member, ParkedRequest? waiting)
@@ -283,12 +283,12 @@ internal sealed class ClassicGroup(string id) : Group(id)
     {
         Generation++;
         ProtocolName = _members.Count == 0 ? null : SelectProtocol();
-        SubscribedTopics = Subscriptions.TopicsOf(this);
+        SubscribedTopics = Subscriptions.ReadSubscribedTopics(this);
         TransitionTo(_members.Count == 0 ? GroupState.Empty : GroupState.CompletingRebalance, nowMs);
         PendingSyncs.Clear();
     }
 
-    public void ReadSubscriptions() => SubscribedTopics = Subscriptions.TopicsOf(this);
+    public void ReadSubscriptions() => SubscribedTopics = Subscriptions.ReadSubscribedTopics(this);
 
     /// <summary>Where the subscriptions cannot be read, a consumer group may be subscribed to anything.</summary>
     public override bool IsSubscribedTo(string topic) => SubscribedTopics?.Contains(topic) ?? UsesConsumerProtocol;
@@ -339,7 +339,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
     {
         if (TryGetMember(memberId, out var member))
         {
-            ClassicRebalancer.Touch(this, member, step);
+            ClassicRebalancer.RenewSession(this, member, step);
         }
     }
 
@@ -355,7 +355,7 @@ internal sealed class ClassicGroup(string id) : Group(id)
 
     public override GroupSnapshot Snapshot() => ClassicSnapshots.Of(this);
 
-    private void Count(IReadOnlyList<GroupProtocol> protocols, int delta)
+    private void AdjustProtocolCounts(IReadOnlyList<GroupProtocol> protocols, int delta)
     {
         foreach (var protocol in protocols)
         {

@@ -8,10 +8,10 @@ namespace Milena.Coordinators.Groups.Classic;
 internal sealed class ClassicGroups(GroupSettings settings, GroupTable groups, Func<Guid> newGuid) : IGroupKind
 {
     private readonly ClassicRebalancer _rebalancer = new(settings);
-    private readonly JoinHandler _joining = new(settings, groups, new ClassicRebalancer(settings), newGuid);
-    private readonly SyncHandler _syncing = new(settings, groups, new ClassicRebalancer(settings));
-    private readonly MembershipHandler _membership = new(groups, new ClassicRebalancer(settings));
-    private readonly DescribeHandler _describing = new(groups);
+    private readonly JoinHandler _joinHandler = new(settings, groups, new ClassicRebalancer(settings), newGuid);
+    private readonly SyncHandler _syncHandler = new(settings, groups, new ClassicRebalancer(settings));
+    private readonly MembershipHandler _membershipHandler = new(groups, new ClassicRebalancer(settings));
+    private readonly DescribeHandler _describeHandler = new(groups);
 
     public IReadOnlyCollection<short> KeyTypes { get; } = [ClassicRecords.KeyType];
 
@@ -20,19 +20,19 @@ internal sealed class ClassicGroups(GroupSettings settings, GroupTable groups, F
         switch (request.Request)
         {
             case HeartbeatRequest heartbeat:
-                _membership.Handle(request, heartbeat, step);
+                _membershipHandler.Handle(request, heartbeat, step);
                 return true;
             case JoinGroupRequest join:
-                _joining.Handle(request, join, step);
+                _joinHandler.Handle(request, join, step);
                 return true;
             case SyncGroupRequest sync:
-                _syncing.Handle(request, sync, step);
+                _syncHandler.Handle(request, sync, step);
                 return true;
             case LeaveGroupRequest leave:
-                _membership.Handle(request, leave, step);
+                _membershipHandler.Handle(request, leave, step);
                 return true;
             case DescribeGroupsRequest describe:
-                _describing.Handle(request, describe, step);
+                _describeHandler.Handle(request, describe, step);
                 return true;
             default:
                 return false;
@@ -48,7 +48,7 @@ internal sealed class ClassicGroups(GroupSettings settings, GroupTable groups, F
 
         if (value is null)
         {
-            groups.Forget<ClassicGroup>(groupKey.Group);
+            groups.RemoveKeepingOffsets<ClassicGroup>(groupKey.Group);
             return true;
         }
 
@@ -73,13 +73,13 @@ internal sealed class ClassicGroups(GroupSettings settings, GroupTable groups, F
         {
             foreach (var member in group.Members)
             {
-                ClassicRebalancer.Touch(group, member, step);
+                ClassicRebalancer.RenewSession(group, member, step);
             }
 
             if (group.Members.Count > settings.MaxSize)
             {
                 // The size limit was lowered while no coordinator ran. A rebalance lets the members commit before some of them are removed.
-                _rebalancer.Prepare(group, step);
+                _rebalancer.PrepareRebalance(group, step);
             }
         }
     }
@@ -116,7 +116,7 @@ internal sealed class ClassicGroups(GroupSettings settings, GroupTable groups, F
         {
             foreach (var member in group.Members)
             {
-                step.FailParked(group, member, member.Id, ErrorCode.NotCoordinator);
+                step.FailParkedRequests(group, member, member.Id, ErrorCode.NotCoordinator);
             }
         }
     }

@@ -47,7 +47,7 @@ internal sealed class ClassicMember(string id, string? instanceId, string client
     /// </summary>
     public bool IsAwaitingResponse => !IsNew && (AwaitingJoin is not null || AwaitingSync is not null);
 
-    public bool Offers(IReadOnlyList<GroupProtocol> protocols)
+    public bool HasSameProtocols(IReadOnlyList<GroupProtocol> protocols)
     {
         if (protocols.Count != Protocols.Count)
         {

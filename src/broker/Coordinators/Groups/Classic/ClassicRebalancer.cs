@@ -21,7 +21,7 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
     {
         if (group.CanRebalance)
         {
-            Prepare(group, step);
+            PrepareRebalance(group, step);
         }
         else
         {
@@ -29,26 +29,26 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
         }
     }
 
-    public void Prepare(ClassicGroup group, in Step step)
+    public void PrepareRebalance(ClassicGroup group, in Step step)
     {
         FailWaitingSyncs(group, ErrorCode.RebalanceInProgress, step);
         group.PendingSyncs.Clear();
-        CancelSync(group, step);
+        CancelSyncTimer(group, step);
         var isInitial = group.State == GroupState.Empty;
         group.TransitionTo(GroupState.PreparingRebalance, step.WallTimeMs);
         if (isInitial && group.Members.All(member => member.Protocols.All(protocol => protocol.Name == StreamsAssignor)))
         {
-            Complete(group, step);
+            CompleteJoinPhase(group, step);
         }
         else if (isInitial)
         {
             var delay = settings.InitialRebalanceDelay;
-            group.InitialDelay = new InitialDelay(delay, NotNegative(group.RebalanceTimeout - delay), MemberAdded: false);
+            group.InitialDelay = new InitialDelay(delay, ClampToZero(group.RebalanceTimeout - delay), MemberAdded: false);
             SetJoinTimer(group, delay, step);
         }
         else if (group.HasAllMembersJoined)
         {
-            Complete(group, step);
+            CompleteJoinPhase(group, step);
         }
         else
         {
@@ -61,7 +61,7 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
     {
         if (group.State == GroupState.PreparingRebalance && group.PreviousState != GroupState.Empty && group.HasAllMembersJoined)
         {
-            Complete(group, step);
+            CompleteJoinPhase(group, step);
         }
     }
 
@@ -79,12 +79,12 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
         else if (group.InitialDelay is { MemberAdded: true } initial && initial.Remaining > TimeSpan.Zero)
         {
             var next = initial.Remaining < settings.InitialRebalanceDelay ? initial.Remaining : settings.InitialRebalanceDelay;
-            group.InitialDelay = new InitialDelay(next, NotNegative(initial.Remaining - initial.Current), MemberAdded: false);
+            group.InitialDelay = new InitialDelay(next, ClampToZero(initial.Remaining - initial.Current), MemberAdded: false);
             SetJoinTimer(group, next, step);
         }
         else
         {
-            Complete(group, step);
+            CompleteJoinPhase(group, step);
         }
     }
 
@@ -108,14 +108,14 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
             step.Effects.CancelTimer(TimerKinds.SessionOf(group.Id, memberId));
         }
 
-        Prepare(group, step);
+        PrepareRebalance(group, step);
     }
 
     public void SessionTimerFired(ClassicGroup group, string memberId, in Step step)
     {
         if (group.PendingJoins.TryGetValue(memberId, out var deadline))
         {
-            PendingTimerFired(group, memberId, deadline, step);
+            HandlePendingJoinTimer(group, memberId, deadline, step);
         }
         else if (group.TryGetMember(memberId, out var member))
         {
@@ -131,14 +131,14 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
                 return;
             }
 
-            Drop(group, member, step);
+            RemoveMember(group, member, step);
             if (group.State == GroupState.PreparingRebalance)
             {
-                CompleteIfAllGone(group, step);
+                CompleteJoinPhaseAfterExpiry(group, step);
             }
             else
             {
-                Prepare(group, step);
+                PrepareRebalance(group, step);
             }
         }
     }
@@ -146,20 +146,20 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
     /// <summary>
     /// Removes a member from the group. A waiting request gets UNKNOWN_MEMBER_ID, so that a client that is still alive joins again.
     /// </summary>
-    public void Drop(ClassicGroup group, ClassicMember member, in Step step)
+    public void RemoveMember(ClassicGroup group, ClassicMember member, in Step step)
     {
-        step.FailParked(group, member, "", ErrorCode.UnknownMemberId);
+        step.FailParkedRequests(group, member, "", ErrorCode.UnknownMemberId);
         group.Remove(member.Id);
         step.Effects.CancelTimer(TimerKinds.SessionOf(group.Id, member.Id));
     }
 
     /// <summary>Restarts the member's session after a request from it. Sets a timer only if no timer fires by the new deadline.</summary>
-    public static void Touch(ClassicGroup group, ClassicMember member, in Step step) =>
-        Touch(group, member, TimeSpan.FromMilliseconds(member.SessionTimeoutMs), step);
+    public static void RenewSession(ClassicGroup group, ClassicMember member, in Step step) =>
+        RenewSession(group, member, TimeSpan.FromMilliseconds(member.SessionTimeoutMs), step);
 
-    public static void TouchNew(ClassicGroup group, ClassicMember member, in Step step) => Touch(group, member, NewMemberJoinTimeout, step);
+    public static void RenewNewMemberSession(ClassicGroup group, ClassicMember member, in Step step) => RenewSession(group, member, NewMemberJoinTimeout, step);
 
-    public static void AddPending(ClassicGroup group, string memberId, TimeSpan sessionTimeout, in Step step)
+    public static void AddPendingJoin(ClassicGroup group, string memberId, TimeSpan sessionTimeout, in Step step)
     {
         group.PendingJoins[memberId] = step.Now + sessionTimeout;
         step.Effects.SetTimer(TimerKinds.SessionOf(group.Id, memberId), sessionTimeout);
@@ -177,14 +177,14 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
             member.Assignment = ReadOnlyMemory<byte>.Empty;
             if (member.AwaitingSync is { } waiting)
             {
-                step.SyncFailed(waiting, error);
+                step.FailSync(waiting, error);
                 member.AwaitingSync = null;
-                Touch(group, member, step);
+                RenewSession(group, member, step);
             }
         }
     }
 
-    public static void CancelSync(ClassicGroup group, in Step step)
+    public static void CancelSyncTimer(ClassicGroup group, in Step step)
     {
         if (group.SyncDeadline is not null)
         {
@@ -193,7 +193,7 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
         }
     }
 
-    private static void Touch(ClassicGroup group, ClassicMember member, TimeSpan timeout, in Step step)
+    private static void RenewSession(ClassicGroup group, ClassicMember member, TimeSpan timeout, in Step step)
     {
         member.Deadline = step.Now + timeout;
         if (member.TimerDue is not { } due || due > member.Deadline)
@@ -220,9 +220,9 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
         step.Effects.SetTimer(TimerKinds.SyncOf(group.Id), due);
     }
 
-    private static TimeSpan NotNegative(TimeSpan time) => time < TimeSpan.Zero ? TimeSpan.Zero : time;
+    private static TimeSpan ClampToZero(TimeSpan time) => time < TimeSpan.Zero ? TimeSpan.Zero : time;
 
-    private void PendingTimerFired(ClassicGroup group, string memberId, DateTimeOffset deadline, in Step step)
+    private void HandlePendingJoinTimer(ClassicGroup group, string memberId, DateTimeOffset deadline, in Step step)
     {
         if (deadline > step.Now)
         {
@@ -231,29 +231,29 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
         }
 
         group.Remove(memberId);
-        CompleteIfAllGone(group, step);
+        CompleteJoinPhaseAfterExpiry(group, step);
     }
 
     /// <summary>
     /// Ends the join phase if the group was waiting only for a member that has now expired. This also ends an initial delay, because that member will
     /// not come.
     /// </summary>
-    private void CompleteIfAllGone(ClassicGroup group, in Step step)
+    private void CompleteJoinPhaseAfterExpiry(ClassicGroup group, in Step step)
     {
         if (group.State == GroupState.PreparingRebalance && group.HasAllMembersJoined)
         {
-            Complete(group, step);
+            CompleteJoinPhase(group, step);
         }
     }
 
-    private void Complete(ClassicGroup group, in Step step)
+    private void CompleteJoinPhase(ClassicGroup group, in Step step)
     {
         step.Effects.CancelTimer(TimerKinds.JoinOf(group.Id));
         group.JoinDeadline = null;
         group.InitialDelay = null;
         foreach (var absent in group.Members.Where(member => member.AwaitingJoin is null && member.InstanceId is null).ToArray())
         {
-            Drop(group, absent, step);
+            RemoveMember(group, absent, step);
         }
 
         // Static members that are away keep their place until their session ends, but they cannot assign.
@@ -275,11 +275,11 @@ internal sealed class ClassicRebalancer(GroupSettings settings)
         {
             if (member.AwaitingJoin is { } waiting)
             {
-                step.Joined(waiting, group, member);
+                step.ReplyToJoin(waiting, group, member);
                 group.SetAwaitingJoin(member, null);
             }
 
-            Touch(group, member, step);
+            RenewSession(group, member, step);
             member.IsNew = false;
             group.PendingSyncs.Add(member.Id);
         }

@@ -48,7 +48,7 @@ internal static class ClassicRecords
     public static CoordinatorRecord Tombstone(string groupId) => new(new GroupMetadataKey { Group = groupId }, Value: null);
 
     /// <summary>An upper bound of what the group's record takes in a batch.</summary>
-    public static long MaxBytesOf(ClassicGroup group)
+    public static long GetMaxRecordBytes(ClassicGroup group)
     {
         var bytes = RecordSizes.Fixed + RecordSizes.OfText(group.Id) + RecordSizes.OfText(group.ProtocolType) + RecordSizes.OfText(group.ProtocolName)
             + RecordSizes.OfText(group.LeaderId);

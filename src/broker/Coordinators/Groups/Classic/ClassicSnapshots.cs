@@ -13,9 +13,9 @@ internal static class ClassicSnapshots
         group.ProtocolName,
         group.LeaderId,
         group.StateTimestampMs,
-        string.Join('\n', group.Members.OrderBy(member => member.Id, StringComparer.Ordinal).Select(member => Line(group, member))));
+        string.Join('\n', group.Members.OrderBy(member => member.Id, StringComparer.Ordinal).Select(member => FormatMember(group, member))));
 
-    private static string Line(ClassicGroup group, ClassicMember member) => string.Create(
+    private static string FormatMember(ClassicGroup group, ClassicMember member) => string.Create(
         CultureInfo.InvariantCulture,
         $"{member.Id} instance={member.InstanceId} client={member.ClientId}{member.ClientHost} "
         + $"timeouts={member.SessionTimeoutMs},{member.RebalanceTimeoutMs} "

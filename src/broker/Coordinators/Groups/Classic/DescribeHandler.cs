@@ -9,7 +9,7 @@ namespace Milena.Coordinators.Groups.Classic;
 internal sealed class DescribeHandler(GroupTable groups)
 {
     /// <summary>From this version on, an unknown group is an error. Earlier versions describe it as Dead (KIP-1043).</summary>
-    private const short KnowsGroupIdNotFound = 6;
+    private const short FirstVersionWithGroupIdNotFound = 6;
 
     public void Handle(in CoordinatorRequest envelope, DescribeGroupsRequest request, in Step step)
     {
@@ -18,18 +18,18 @@ internal sealed class DescribeHandler(GroupTable groups)
         {
             if (groups.TryGet(groupId, out ClassicGroup? group))
             {
-                response.Groups.Add(Describe(group));
+                response.Groups.Add(DescribeGroup(group));
             }
             else
             {
-                response.Groups.Add(Unknown(groupId, envelope.ApiVersion));
+                response.Groups.Add(DescribeUnknownGroup(groupId, envelope.ApiVersion));
             }
         }
 
         step.Effects.Reply(envelope.ReplyTo, response);
     }
 
-    private static DescribeGroupsResponse.DescribedGroup Describe(ClassicGroup group)
+    private static DescribeGroupsResponse.DescribedGroup DescribeGroup(ClassicGroup group)
     {
         var isStable = group.State == GroupState.Stable;
         var described = new DescribeGroupsResponse.DescribedGroup
@@ -55,7 +55,7 @@ internal sealed class DescribeHandler(GroupTable groups)
         return described;
     }
 
-    private static DescribeGroupsResponse.DescribedGroup Unknown(string groupId, short version)
+    private static DescribeGroupsResponse.DescribedGroup DescribeUnknownGroup(string groupId, short version)
     {
         var described = new DescribeGroupsResponse.DescribedGroup
         {
@@ -64,7 +64,7 @@ internal sealed class DescribeHandler(GroupTable groups)
             ErrorCode = ErrorCode.None,
             ErrorMessage = null,
         };
-        if (version >= KnowsGroupIdNotFound)
+        if (version >= FirstVersionWithGroupIdNotFound)
         {
             described.ErrorCode = ErrorCode.GroupIdNotFound;
             described.ErrorMessage = ErrorText.Clip($"Group {groupId} not found.");

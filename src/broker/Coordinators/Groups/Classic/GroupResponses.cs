@@ -9,13 +9,13 @@ internal static class GroupResponses
     /// <summary>From this version on a JoinGroup without a member id gets one, to be used in a second request (KIP-394).</summary>
     public const short JoinRequiresMemberId = 4;
 
-    private const short JoinProtocolNameIsNullable = 7;
+    private const short FirstVersionWithNullProtocolName = 7;
 
     /// <summary>From this version on the leader can be instructed not to assign (KIP-814).</summary>
     public const short JoinCanSkipAssignment = 9;
 
     /// <summary>Responds to a JoinGroup with an error. The protocol name is null if the version allows that, and otherwise empty.</summary>
-    public static void JoinFailed(this in Step step, ParkedRequest waiting, string memberId, ErrorCode error) =>
+    public static void FailJoin(this in Step step, ParkedRequest waiting, string memberId, ErrorCode error) =>
         step.Effects.Reply(waiting.ReplyTo, new JoinGroupResponse
         {
             ErrorCode = error,
@@ -24,9 +24,9 @@ internal static class GroupResponses
         });
 
     /// <summary>Responds to a JoinGroup with the new generation. Only the leader receives the list of members.</summary>
-    public static void Joined(this in Step step, ParkedRequest waiting, ClassicGroup group, ClassicMember member, bool skipAssignment = false)
+    public static void ReplyToJoin(this in Step step, ParkedRequest waiting, ClassicGroup group, ClassicMember member, bool skipAssignment = false)
     {
-        var response = NewGeneration(waiting, group, member.Id, group.LeaderId ?? "");
+        var response = CreateJoinResponse(waiting, group, member.Id, group.LeaderId ?? "");
         if (group.IsLeader(member))
         {
             response.SkipAssignment = skipAssignment;
@@ -40,38 +40,38 @@ internal static class GroupResponses
     /// Serves a static member that rejoined without a rebalance. A leader must not assign again: newer versions get SkipAssignment, and older
     /// versions get the member's former id as the leader, so that the client acts as a follower.
     /// </summary>
-    public static void JoinedAgain(this in Step step, ParkedRequest waiting, ClassicGroup group, ClassicMember member, string? formerLeader)
+    public static void ReplyToStaticRejoin(this in Step step, ParkedRequest waiting, ClassicGroup group, ClassicMember member, string? formerLeader)
     {
         if (waiting.ApiVersion < JoinCanSkipAssignment)
         {
-            step.Effects.Reply(waiting.ReplyTo, NewGeneration(waiting, group, member.Id, formerLeader ?? ""));
+            step.Effects.Reply(waiting.ReplyTo, CreateJoinResponse(waiting, group, member.Id, formerLeader ?? ""));
             return;
         }
 
-        step.Joined(waiting, group, member, skipAssignment: true);
+        step.ReplyToJoin(waiting, group, member, skipAssignment: true);
     }
 
-    public static void SyncFailed(this in Step step, ParkedRequest waiting, ErrorCode error) =>
+    public static void FailSync(this in Step step, ParkedRequest waiting, ErrorCode error) =>
         step.Effects.Reply(waiting.ReplyTo, new SyncGroupResponse { ErrorCode = error });
 
     /// <summary>Fails a member's parked JoinGroup and SyncGroup, if it has any.</summary>
     /// <param name="reportedId">The member id in the JoinGroup response.</param>
-    public static void FailParked(this in Step step, ClassicGroup group, ClassicMember member, string reportedId, ErrorCode error)
+    public static void FailParkedRequests(this in Step step, ClassicGroup group, ClassicMember member, string reportedId, ErrorCode error)
     {
         if (member.AwaitingJoin is { } joining)
         {
-            step.JoinFailed(joining, reportedId, error);
+            step.FailJoin(joining, reportedId, error);
             group.SetAwaitingJoin(member, null);
         }
 
         if (member.AwaitingSync is { } syncing)
         {
-            step.SyncFailed(syncing, error);
+            step.FailSync(syncing, error);
             member.AwaitingSync = null;
         }
     }
 
-    public static void Synced(this in Step step, ParkedRequest waiting, ClassicGroup group, ClassicMember member) =>
+    public static void ReplyToSync(this in Step step, ParkedRequest waiting, ClassicGroup group, ClassicMember member) =>
         step.Effects.Reply(waiting.ReplyTo, new SyncGroupResponse
         {
             ProtocolType = group.ProtocolType,
@@ -79,7 +79,7 @@ internal static class GroupResponses
             Assignment = member.Assignment,
         });
 
-    private static JoinGroupResponse NewGeneration(ParkedRequest waiting, ClassicGroup group, string memberId, string leader) => new()
+    private static JoinGroupResponse CreateJoinResponse(ParkedRequest waiting, ClassicGroup group, string memberId, string leader) => new()
     {
         GenerationId = group.Generation,
         ProtocolType = group.ProtocolType,
@@ -88,7 +88,7 @@ internal static class GroupResponses
         MemberId = memberId,
     };
 
-    private static string? GetAbsentProtocolName(short version) => version >= JoinProtocolNameIsNullable ? null : "";
+    private static string? GetAbsentProtocolName(short version) => version >= FirstVersionWithNullProtocolName ? null : "";
 
     private static void AddMembers(JoinGroupResponse response, ClassicGroup group)
     {

@@ -28,11 +28,11 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
     public void Handle(in CoordinatorRequest envelope, JoinGroupRequest request, in Step step)
     {
         var join = new Join(
-            request, ProtocolsOf(request), envelope.ClientId, envelope.ClientHost, new ParkedRequest(envelope.ReplyTo, envelope.ApiVersion));
-        var error = Check(join);
+            request, CopyProtocols(request), envelope.ClientId, envelope.ClientHost, new ParkedRequest(envelope.ReplyTo, envelope.ApiVersion));
+        var error = ValidateRequest(join);
         if (error != ErrorCode.None)
         {
-            step.JoinFailed(join.ParkedRequest, request.MemberId, error);
+            step.FailJoin(join.ParkedRequest, request.MemberId, error);
         }
         else if (groups.TryGet(request.GroupId, out ClassicGroup? group))
         {
@@ -41,11 +41,11 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
         else if (groups.TryGet(request.GroupId, out _))
         {
             // The group is of a kind that takes no classic members. On UNKNOWN_MEMBER_ID, clients would join again forever.
-            step.JoinFailed(join.ParkedRequest, "", ErrorCode.InconsistentGroupProtocol);
+            step.FailJoin(join.ParkedRequest, "", ErrorCode.InconsistentGroupProtocol);
         }
         else if (request.MemberId.Length > 0)
         {
-            step.JoinFailed(join.ParkedRequest, request.MemberId, ErrorCode.UnknownMemberId);
+            step.FailJoin(join.ParkedRequest, request.MemberId, ErrorCode.UnknownMemberId);
         }
         else
         {
@@ -53,7 +53,7 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
         }
     }
 
-    private ErrorCode Check(in Join join)
+    private ErrorCode ValidateRequest(in Join join)
     {
         if (join.Request.GroupId.Length == 0 || Names.IsTooLong(join.Request.GroupId))
         {
@@ -89,20 +89,20 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
         var memberId = join.Request.MemberId;
         if (!HasCapacityFor(group, memberId))
         {
-            Evict(group, memberId, step);
-            step.JoinFailed(join.ParkedRequest, "", ErrorCode.GroupMaxSizeReached);
+            EvictMember(group, memberId, step);
+            step.FailJoin(join.ParkedRequest, "", ErrorCode.GroupMaxSizeReached);
         }
         else if (!group.Supports(join.Request.ProtocolType, join.Protocols))
         {
-            step.JoinFailed(join.ParkedRequest, memberId, ErrorCode.InconsistentGroupProtocol);
+            step.FailJoin(join.ParkedRequest, memberId, ErrorCode.InconsistentGroupProtocol);
         }
         else if (memberId.Length > 0)
         {
-            JoinKnown(group, join, step);
+            JoinWithMemberId(group, join, step);
         }
         else if (join.Request.GroupInstanceId is { } instanceId)
         {
-            JoinStatic(group, join, instanceId, step);
+            JoinStaticMember(group, join, instanceId, step);
         }
         else if (join.ParkedRequest.ApiVersion >= GroupResponses.JoinRequiresMemberId)
         {
@@ -138,11 +138,11 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
         return group.HasMember(memberId) || canBeAdded;
     }
 
-    private void Evict(ClassicGroup group, string memberId, in Step step)
+    private void EvictMember(ClassicGroup group, string memberId, in Step step)
     {
         if (group.TryGetMember(memberId, out var member))
         {
-            rebalancer.Drop(group, member, step);
+            rebalancer.RemoveMember(group, member, step);
             rebalancer.CompleteIfAllJoined(group, step);
         }
         else if (group.PendingJoins.ContainsKey(memberId))
@@ -156,8 +156,8 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
     private void AssignMemberId(ClassicGroup group, in Join join, in Step step)
     {
         var memberId = $"{join.ClientId}-{newGuid()}";
-        ClassicRebalancer.AddPending(group, memberId, join.SessionTimeout, step);
-        step.JoinFailed(join.ParkedRequest, memberId, ErrorCode.MemberIdRequired);
+        ClassicRebalancer.AddPendingJoin(group, memberId, join.SessionTimeout, step);
+        step.FailJoin(join.ParkedRequest, memberId, ErrorCode.MemberIdRequired);
     }
 
     private void AddMember(ClassicGroup group, in Join join, string memberId, in Step step)
@@ -181,11 +181,11 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
 
         group.Add(member);
         group.SetAwaitingJoin(member, join.ParkedRequest);
-        ClassicRebalancer.TouchNew(group, member, step);
+        ClassicRebalancer.RenewNewMemberSession(group, member, step);
         rebalancer.PrepareOrComplete(group, step);
     }
 
-    private void JoinKnown(ClassicGroup group, in Join join, in Step step)
+    private void JoinWithMemberId(ClassicGroup group, in Join join, in Step step)
     {
         var memberId = join.Request.MemberId;
         var instanceId = join.Request.GroupInstanceId;
@@ -202,11 +202,11 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
         var error = group.Validate(memberId, instanceId);
         if (error != ErrorCode.None)
         {
-            step.JoinFailed(join.ParkedRequest, memberId, error);
+            step.FailJoin(join.ParkedRequest, memberId, error);
         }
         else if (group.TryGetMember(memberId, out var member))
         {
-            Rejoin(group, member, join, step);
+            RejoinMember(group, member, join, step);
         }
     }
 
@@ -214,9 +214,9 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
     /// A member that repeats its request after a lost response gets the current generation. A rebalance starts if the leader of a stable group
     /// rejoins, because it wants to assign again, or if the member's metadata has changed.
     /// </summary>
-    private void Rejoin(ClassicGroup group, ClassicMember member, in Join join, in Step step)
+    private void RejoinMember(ClassicGroup group, ClassicMember member, in Join join, in Step step)
     {
-        var isRepeated = member.Offers(join.Protocols) && group.State switch
+        var isRepeated = member.HasSameProtocols(join.Protocols) && group.State switch
         {
             GroupState.CompletingRebalance => true,
             GroupState.Stable => !group.IsLeader(member),
@@ -224,16 +224,16 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
         };
         if (isRepeated)
         {
-            ClassicRebalancer.Touch(group, member, step);
-            step.Joined(join.ParkedRequest, group, member);
+            ClassicRebalancer.RenewSession(group, member, step);
+            step.ReplyToJoin(join.ParkedRequest, group, member);
             return;
         }
 
-        Update(group, member, join, step);
+        UpdateMemberAndParkJoin(group, member, join, step);
         rebalancer.PrepareOrComplete(group, step);
     }
 
-    private static void Update(ClassicGroup group, ClassicMember member, in Join join, in Step step)
+    private static void UpdateMemberAndParkJoin(ClassicGroup group, ClassicMember member, in Join join, in Step step)
     {
         group.SetProtocols(member, join.Protocols);
         member.RebalanceTimeoutMs = join.RebalanceTimeoutMs;
@@ -241,22 +241,22 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
         if (member.AwaitingJoin is { } earlier)
         {
             // The client has abandoned the earlier request, but the handler of that request still waits for a response.
-            step.JoinFailed(earlier, member.Id, ErrorCode.RebalanceInProgress);
+            step.FailJoin(earlier, member.Id, ErrorCode.RebalanceInProgress);
         }
 
         group.SetAwaitingJoin(member, join.ParkedRequest);
         if (member.IsNew)
         {
             // The member repeats its first request, and still cannot send heartbeats while it waits.
-            ClassicRebalancer.TouchNew(group, member, step);
+            ClassicRebalancer.RenewNewMemberSession(group, member, step);
         }
         else
         {
-            ClassicRebalancer.Touch(group, member, step);
+            ClassicRebalancer.RenewSession(group, member, step);
         }
     }
 
-    private void JoinStatic(ClassicGroup group, in Join join, string instanceId, in Step step)
+    private void JoinStaticMember(ClassicGroup group, in Join join, string instanceId, in Step step)
     {
         var memberId = $"{instanceId}-{newGuid()}";
         if (!group.TryGetStaticMember(instanceId, out var former))
@@ -266,22 +266,22 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
         }
 
         var formerLeader = group.LeaderId;
-        Fence(group, former, step);
+        FenceStaticMember(group, former, step);
         var member = group.Replace(former, memberId);
-        Update(group, member, join, step);
+        UpdateMemberAndParkJoin(group, member, join, step);
         var nothingChanges = group.State == GroupState.Stable && group.SelectProtocol() == group.ProtocolName;
-        if (nothingChanges && ClassicRecords.MaxBytesOf(group) <= settings.MaxBatchBytes)
+        if (nothingChanges && ClassicRecords.GetMaxRecordBytes(group) <= settings.MaxBatchBytes)
         {
             // The assignment of a static member belongs to its instance id, so its restart needs no rebalance (KIP-345).
             group.SetAwaitingJoin(member, null);
             group.ReadSubscriptions();
             step.Effects.Append(ClassicRecords.OfGroup(group));
-            step.JoinedAgain(join.ParkedRequest, group, member, formerLeader);
+            step.ReplyToStaticRejoin(join.ParkedRequest, group, member, formerLeader);
         }
         else if (group.State == GroupState.CompletingRebalance)
         {
             // Start another rebalance: the leader may be assigning partitions to the former member id.
-            rebalancer.Prepare(group, step);
+            rebalancer.PrepareRebalance(group, step);
         }
         else
         {
@@ -290,14 +290,14 @@ internal sealed class JoinHandler(GroupSettings settings, GroupTable groups, Cla
     }
 
     /// <summary>Fences the earlier of two processes that use the same instance id.</summary>
-    private static void Fence(ClassicGroup group, ClassicMember former, in Step step)
+    private static void FenceStaticMember(ClassicGroup group, ClassicMember former, in Step step)
     {
         step.Effects.CancelTimer(TimerKinds.SessionOf(group.Id, former.Id));
-        step.FailParked(group, former, former.Id, ErrorCode.FencedInstanceId);
+        step.FailParkedRequests(group, former, former.Id, ErrorCode.FencedInstanceId);
     }
 
     /// <summary>Copies the protocols, because the request's buffer belongs to the connection. Duplicate names are skipped.</summary>
-    public static List<GroupProtocol> ProtocolsOf(JoinGroupRequest request) =>
+    public static List<GroupProtocol> CopyProtocols(JoinGroupRequest request) =>
         [.. request.Protocols.DistinctBy(protocol => protocol.Name)
             .Select(protocol => new GroupProtocol(protocol.Name, protocol.Metadata.ToArray()))];
 }

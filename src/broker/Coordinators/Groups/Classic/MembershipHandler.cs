@@ -8,14 +8,14 @@ namespace Milena.Coordinators.Groups.Classic;
 internal sealed class MembershipHandler(GroupTable groups, ClassicRebalancer rebalancer)
 {
     /// <summary>Before this version, a LeaveGroup names one member, and the error is a top-level field of the response.</summary>
-    private const short LeaveIsBatch = 3;
+    private const short FirstVersionWithBatchedLeave = 3;
 
     public void Handle(in CoordinatorRequest envelope, HeartbeatRequest request, in Step step) =>
-        step.Effects.Reply(envelope.ReplyTo, new HeartbeatResponse { ErrorCode = Heartbeat(request, step) });
+        step.Effects.Reply(envelope.ReplyTo, new HeartbeatResponse { ErrorCode = ProcessHeartbeat(request, step) });
 
     public void Handle(in CoordinatorRequest envelope, LeaveGroupRequest request, in Step step)
     {
-        var isBatch = envelope.ApiVersion >= LeaveIsBatch;
+        var isBatch = envelope.ApiVersion >= FirstVersionWithBatchedLeave;
         var response = new LeaveGroupResponse();
         if (request.GroupId.Length == 0)
         {
@@ -23,19 +23,19 @@ internal sealed class MembershipHandler(GroupTable groups, ClassicRebalancer reb
         }
         else if (isBatch)
         {
-            LeaveAll(request, response, step);
+            RemoveMembers(request, response, step);
         }
         else
         {
             groups.TryGet(request.GroupId, out ClassicGroup? group);
-            response.ErrorCode = Leave(group, request.MemberId, instanceId: null, step);
-            Settle(group, response.ErrorCode == ErrorCode.None, step);
+            response.ErrorCode = RemoveMember(group, request.MemberId, instanceId: null, step);
+            RebalanceAfterLeave(group, response.ErrorCode == ErrorCode.None, step);
         }
 
         step.Effects.Reply(envelope.ReplyTo, response);
     }
 
-    private ErrorCode Heartbeat(HeartbeatRequest request, in Step step)
+    private ErrorCode ProcessHeartbeat(HeartbeatRequest request, in Step step)
     {
         if (request.GroupId.Length == 0)
         {
@@ -60,19 +60,19 @@ internal sealed class MembershipHandler(GroupTable groups, ClassicRebalancer reb
 
         if (group.TryGetMember(request.MemberId, out var member))
         {
-            ClassicRebalancer.Touch(group, member, step);
+            ClassicRebalancer.RenewSession(group, member, step);
         }
 
         return group.State == GroupState.PreparingRebalance ? ErrorCode.RebalanceInProgress : ErrorCode.None;
     }
 
-    private void LeaveAll(LeaveGroupRequest request, LeaveGroupResponse response, in Step step)
+    private void RemoveMembers(LeaveGroupRequest request, LeaveGroupResponse response, in Step step)
     {
         groups.TryGet(request.GroupId, out ClassicGroup? group);
         var anyLeft = false;
         foreach (var leaving in request.Members)
         {
-            var error = Leave(group, leaving.MemberId, leaving.GroupInstanceId, step);
+            var error = RemoveMember(group, leaving.MemberId, leaving.GroupInstanceId, step);
             anyLeft |= error == ErrorCode.None;
             response.Members.Add(new LeaveGroupResponse.MemberResponse
             {
@@ -82,10 +82,10 @@ internal sealed class MembershipHandler(GroupTable groups, ClassicRebalancer reb
             });
         }
 
-        Settle(group, anyLeft, step);
+        RebalanceAfterLeave(group, anyLeft, step);
     }
 
-    private ErrorCode Leave(ClassicGroup? group, string memberId, string? instanceId, in Step step)
+    private ErrorCode RemoveMember(ClassicGroup? group, string memberId, string? instanceId, in Step step)
     {
         if (group is null)
         {
@@ -101,7 +101,7 @@ internal sealed class MembershipHandler(GroupTable groups, ClassicRebalancer reb
                 return ErrorCode.UnknownMemberId;
             }
 
-            rebalancer.Drop(group, member, step);
+            rebalancer.RemoveMember(group, member, step);
             return ErrorCode.None;
         }
 
@@ -115,14 +115,14 @@ internal sealed class MembershipHandler(GroupTable groups, ClassicRebalancer reb
         var error = group.Validate(memberId, instanceId);
         if (error == ErrorCode.None && group.TryGetMember(memberId, out member))
         {
-            rebalancer.Drop(group, member, step);
+            rebalancer.RemoveMember(group, member, step);
         }
 
         return error;
     }
 
     /// <summary>Starts one rebalance, however many members have left.</summary>
-    private void Settle(ClassicGroup? group, bool anyLeft, in Step step)
+    private void RebalanceAfterLeave(ClassicGroup? group, bool anyLeft, in Step step)
     {
         if (group is null || !anyLeft)
         {
@@ -131,7 +131,7 @@ internal sealed class MembershipHandler(GroupTable groups, ClassicRebalancer reb
 
         if (group.State is GroupState.Stable or GroupState.CompletingRebalance)
         {
-            rebalancer.Prepare(group, step);
+            rebalancer.PrepareRebalance(group, step);
         }
         else
         {

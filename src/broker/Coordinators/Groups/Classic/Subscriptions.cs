@@ -6,7 +6,7 @@ namespace Milena.Coordinators.Groups.Classic;
 internal static class Subscriptions
 {
     /// <returns>Null where it cannot be known: other protocols than the consumer's, or metadata that is not a subscription.</returns>
-    public static IReadOnlySet<string>? TopicsOf(ClassicGroup group)
+    public static IReadOnlySet<string>? ReadSubscribedTopics(ClassicGroup group)
     {
         if (!group.UsesConsumerProtocol)
         {

@@ -8,48 +8,48 @@ namespace Milena.Coordinators.Groups.Classic;
 internal sealed class SyncHandler(GroupSettings settings, GroupTable groups, ClassicRebalancer rebalancer)
 {
     /// <summary>From this version on the protocol's type and name must be given (KIP-559).</summary>
-    private const short ProtocolIsMandatory = 5;
+    private const short FirstVersionWithMandatoryProtocol = 5;
 
     public void Handle(in CoordinatorRequest envelope, SyncGroupRequest request, in Step step)
     {
         var waiting = new ParkedRequest(envelope.ReplyTo, envelope.ApiVersion);
         var lacksProtocol = request.ProtocolType is null || request.ProtocolName is null;
-        if (envelope.ApiVersion >= ProtocolIsMandatory && lacksProtocol)
+        if (envelope.ApiVersion >= FirstVersionWithMandatoryProtocol && lacksProtocol)
         {
-            step.SyncFailed(waiting, ErrorCode.InconsistentGroupProtocol);
+            step.FailSync(waiting, ErrorCode.InconsistentGroupProtocol);
             return;
         }
 
         if (request.GroupId.Length == 0)
         {
-            step.SyncFailed(waiting, ErrorCode.InvalidGroupId);
+            step.FailSync(waiting, ErrorCode.InvalidGroupId);
             return;
         }
 
         if (!groups.TryGet(request.GroupId, out ClassicGroup? group))
         {
-            step.SyncFailed(waiting, ErrorCode.UnknownMemberId);
+            step.FailSync(waiting, ErrorCode.UnknownMemberId);
             return;
         }
 
         if (!group.TryGetMember(request.MemberId, out var member))
         {
             // Report a fenced instance id differently from an unknown one, even if the member is gone.
-            step.SyncFailed(waiting, group.Validate(request.MemberId, request.GroupInstanceId));
+            step.FailSync(waiting, group.Validate(request.MemberId, request.GroupInstanceId));
             return;
         }
 
-        var error = Check(group, request);
+        var error = ValidateRequest(group, request);
         if (error != ErrorCode.None)
         {
-            step.SyncFailed(waiting, error);
+            step.FailSync(waiting, error);
             return;
         }
 
-        Sync(group, member, request, waiting, step);
+        SyncMember(group, member, request, waiting, step);
     }
 
-    private static ErrorCode Check(ClassicGroup group, SyncGroupRequest request)
+    private static ErrorCode ValidateRequest(ClassicGroup group, SyncGroupRequest request)
     {
         var error = group.Validate(request.MemberId, request.GroupInstanceId);
         if (error != ErrorCode.None)
@@ -62,7 +62,7 @@ internal sealed class SyncHandler(GroupSettings settings, GroupTable groups, Cla
             return ErrorCode.IllegalGeneration;
         }
 
-        if (Differ(request.ProtocolType, group.ProtocolType) || Differ(request.ProtocolName, group.ProtocolName))
+        if (IsMismatch(request.ProtocolType, group.ProtocolType) || IsMismatch(request.ProtocolName, group.ProtocolName))
         {
             return ErrorCode.InconsistentGroupProtocol;
         }
@@ -70,39 +70,39 @@ internal sealed class SyncHandler(GroupSettings settings, GroupTable groups, Cla
         return group.State == GroupState.PreparingRebalance ? ErrorCode.RebalanceInProgress : ErrorCode.None;
     }
 
-    private static bool Differ(string? requestValue, string? groupValue) => requestValue is not null && groupValue is not null && requestValue != groupValue;
+    private static bool IsMismatch(string? requestValue, string? groupValue) => requestValue is not null && groupValue is not null && requestValue != groupValue;
 
-    private void Sync(ClassicGroup group, ClassicMember member, SyncGroupRequest request, ParkedRequest waiting, in Step step)
+    private void SyncMember(ClassicGroup group, ClassicMember member, SyncGroupRequest request, ParkedRequest waiting, in Step step)
     {
         group.PendingSyncs.Remove(member.Id);
         if (group.PendingSyncs.Count == 0)
         {
-            ClassicRebalancer.CancelSync(group, step);
+            ClassicRebalancer.CancelSyncTimer(group, step);
         }
 
-        ClassicRebalancer.Touch(group, member, step);
+        ClassicRebalancer.RenewSession(group, member, step);
         if (group.State == GroupState.Stable)
         {
-            step.Synced(waiting, group, member);
+            step.ReplyToSync(waiting, group, member);
             return;
         }
 
         if (member.AwaitingSync is { } earlier)
         {
-            step.SyncFailed(earlier, ErrorCode.RebalanceInProgress);
+            step.FailSync(earlier, ErrorCode.RebalanceInProgress);
         }
 
         member.AwaitingSync = waiting;
         if (group.IsLeader(member))
         {
-            Assign(group, request, step);
+            ApplyLeaderAssignment(group, request, step);
         }
     }
 
     /// <summary>
     /// Completes the generation with the leader's assignment. The members get their responses when the group's record is committed.
     /// </summary>
-    private void Assign(ClassicGroup group, SyncGroupRequest request, in Step step)
+    private void ApplyLeaderAssignment(ClassicGroup group, SyncGroupRequest request, in Step step)
     {
         foreach (var member in group.Members)
         {
@@ -117,10 +117,10 @@ internal sealed class SyncHandler(GroupSettings settings, GroupTable groups, Cla
             }
         }
 
-        if (ClassicRecords.MaxBytesOf(group) > settings.MaxBatchBytes)
+        if (ClassicRecords.GetMaxRecordBytes(group) > settings.MaxBatchBytes)
         {
             ClassicRebalancer.FailWaitingSyncs(group, ErrorCode.UnknownServerError, step);
-            rebalancer.Prepare(group, step);
+            rebalancer.PrepareRebalance(group, step);
             return;
         }
 
@@ -130,9 +130,9 @@ internal sealed class SyncHandler(GroupSettings settings, GroupTable groups, Cla
         {
             if (member.AwaitingSync is { } waiting)
             {
-                step.Synced(waiting, group, member);
+                step.ReplyToSync(waiting, group, member);
                 member.AwaitingSync = null;
-                ClassicRebalancer.Touch(group, member, step);
+                ClassicRebalancer.RenewSession(group, member, step);
             }
         }
     }

@@ -12,7 +12,7 @@ namespace Milena.Coordinators.Groups.Consumer;
 /// </remarks>
 internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, Membership membership, TargetAssignments targets, Func<Guid> newGuid)
 {
-    private const short LeaveIsBatch = 3;
+    private const short FirstVersionWithBatchedLeave = 3;
 
     /// <returns>False if the request is not for a group of the consumer protocol.</returns>
     public bool TryHandle(in CoordinatorRequest envelope, in Step step)
@@ -24,27 +24,27 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
                 {
                     // The empty group becomes a classic group, which keeps the offsets.
                     group.Remove(step);
-                    groups.Forget<ConsumerGroup>(group.Id);
+                    groups.RemoveKeepingOffsets<ConsumerGroup>(group.Id);
                     return false;
                 }
 
-                step.Effects.Reply(envelope.ReplyTo, Join(envelope, join, group, step));
+                step.Effects.Reply(envelope.ReplyTo, HandleJoin(envelope, join, group, step));
                 return true;
             case SyncGroupRequest sync when groups.TryGet(sync.GroupId, out ConsumerGroup? group):
-                step.Effects.Reply(envelope.ReplyTo, Sync(sync, group, step));
+                step.Effects.Reply(envelope.ReplyTo, HandleSync(sync, group, step));
                 return true;
             case HeartbeatRequest heartbeat when groups.TryGet(heartbeat.GroupId, out ConsumerGroup? group):
-                step.Effects.Reply(envelope.ReplyTo, new HeartbeatResponse { ErrorCode = Heartbeat(heartbeat, group, step) });
+                step.Effects.Reply(envelope.ReplyTo, new HeartbeatResponse { ErrorCode = HandleHeartbeat(heartbeat, group, step) });
                 return true;
             case LeaveGroupRequest leave when groups.TryGet(leave.GroupId, out ConsumerGroup? group):
-                step.Effects.Reply(envelope.ReplyTo, Leave(leave, envelope.ApiVersion, group, step));
+                step.Effects.Reply(envelope.ReplyTo, HandleLeave(leave, envelope.ApiVersion, group, step));
                 return true;
             default:
                 return false;
         }
     }
 
-    private JoinGroupResponse Join(in CoordinatorRequest envelope, JoinGroupRequest request, ConsumerGroup group, in Step step)
+    private JoinGroupResponse HandleJoin(in CoordinatorRequest envelope, JoinGroupRequest request, ConsumerGroup group, in Step step)
     {
         JoinGroupResponse CreateErrorResponse(ErrorCode error, string memberId) =>
             new() { ErrorCode = error, MemberId = memberId, ProtocolName = request.Protocols.FirstOrDefault()?.Name ?? "" };
@@ -55,8 +55,8 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
             return CreateErrorResponse(ErrorCode.InvalidSessionTimeout, request.MemberId);
         }
 
-        var protocols = JoinHandler.ProtocolsOf(request);
-        if (request.ProtocolType != ConsumerGroup.TypeName || !HasCommon(group, request.MemberId, protocols)
+        var protocols = JoinHandler.CopyProtocols(request);
+        if (request.ProtocolType != ConsumerGroup.TypeName || !HasCommonProtocol(group, request.MemberId, protocols)
             || !EmbeddedProtocol.TryReadSubscription(protocols[0].Metadata, out var subscription))
         {
             return CreateErrorResponse(ErrorCode.InconsistentGroupProtocol, request.MemberId);
@@ -100,10 +100,10 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
             return CreateErrorResponse(failure.Error, memberId);
         }
 
-        var owned = EmbeddedProtocol.Resolve(subscription.OwnedPartitions, topic => topic.Topic, topic => topic.Partitions, step.Cluster);
-        var member = membership.Advance(group, memberId, owned, step);
+        var owned = EmbeddedProtocol.ResolveTopicIds(subscription.OwnedPartitions, topic => topic.Topic, topic => topic.Partitions, step.Cluster);
+        var member = membership.ReconcileMember(group, memberId, owned, step);
         membership.RenewSession(group, member, step);
-        membership.CloseIfClassic(group, step);
+        membership.TryDowngradeToClassic(group, step);
         return new JoinGroupResponse
         {
             GenerationId = member.Epoch,
@@ -114,9 +114,9 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
         };
     }
 
-    private SyncGroupResponse Sync(SyncGroupRequest request, ConsumerGroup group, in Step step)
+    private SyncGroupResponse HandleSync(SyncGroupRequest request, ConsumerGroup group, in Step step)
     {
-        var error = Find(group, request.MemberId, request.GroupInstanceId, request.GenerationId, out var member);
+        var error = FindClassicMember(group, request.MemberId, request.GroupInstanceId, request.GenerationId, out var member);
         if (error != ErrorCode.None)
         {
             return new SyncGroupResponse { ErrorCode = error };
@@ -135,13 +135,13 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
         {
             ProtocolType = ConsumerGroup.TypeName,
             ProtocolName = protocol.Name,
-            Assignment = EmbeddedProtocol.WriteShare(member.Share, protocol.Metadata, step.Cluster),
+            Assignment = EmbeddedProtocol.WriteAssignment(member.Share, protocol.Metadata, step.Cluster),
         };
     }
 
-    private ErrorCode Heartbeat(HeartbeatRequest request, ConsumerGroup group, in Step step)
+    private ErrorCode HandleHeartbeat(HeartbeatRequest request, ConsumerGroup group, in Step step)
     {
-        var error = Find(group, request.MemberId, request.GroupInstanceId, request.GenerationId, out var member);
+        var error = FindClassicMember(group, request.MemberId, request.GroupInstanceId, request.GenerationId, out var member);
         if (error != ErrorCode.None)
         {
             return error;
@@ -153,7 +153,7 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
             return ErrorCode.None;
         }
 
-        membership.AwaitJoin(group, member, step);
+        membership.StartRejoinTimeout(group, member, step);
         return ErrorCode.RebalanceInProgress;
     }
 
@@ -167,18 +167,18 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
 
         if (member.State == MemberState.Waiting)
         {
-            var missingPartitions = group.TargetOf(member.Id).Except(member.Share);
+            var missingPartitions = group.GetTarget(member.Id).Except(member.Share);
             return missingPartitions.Any(partition => group.IsFree(partition, member.Id));
         }
 
         return member.State != MemberState.Stable;
     }
 
-    private LeaveGroupResponse Leave(LeaveGroupRequest request, short version, ConsumerGroup group, in Step step)
+    private LeaveGroupResponse HandleLeave(LeaveGroupRequest request, short version, ConsumerGroup group, in Step step)
     {
         var response = new LeaveGroupResponse();
         var leavingMembers = new HashSet<ConsumerMember>(ReferenceEqualityComparer.Instance);
-        var identities = version >= LeaveIsBatch ? request.Members : [new() { MemberId = request.MemberId }];
+        var identities = version >= FirstVersionWithBatchedLeave ? request.Members : [new() { MemberId = request.MemberId }];
         foreach (var identity in identities)
         {
             var error = FindLeavingMember(group, identity.MemberId, identity.GroupInstanceId, out var member);
@@ -192,7 +192,7 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
         }
 
         membership.Remove(group, leavingMembers, step);
-        if (version < LeaveIsBatch)
+        if (version < FirstVersionWithBatchedLeave)
         {
             response.ErrorCode = response.Members[0].ErrorCode;
             response.Members = [];
@@ -210,12 +210,12 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
             return group.TryGetStaticMember(instanceId, out member) ? ErrorCode.None : ErrorCode.UnknownMemberId;
         }
 
-        return Find(group, memberId, instanceId, generation: null, out member);
+        return FindClassicMember(group, memberId, instanceId, generation: null, out member);
     }
 
     /// <param name="generation">The generation that the member must have; null accepts any.</param>
     /// <param name="member">Set where there is no error.</param>
-    private static ErrorCode Find(ConsumerGroup group, string memberId, string? instanceId, int? generation, out ConsumerMember member)
+    private static ErrorCode FindClassicMember(ConsumerGroup group, string memberId, string? instanceId, int? generation, out ConsumerMember member)
     {
         var isFound = instanceId is null
             ? group.TryGetMember(memberId, out member!)
@@ -246,7 +246,7 @@ internal sealed class ClassicMembers(GroupSettings settings, GroupTable groups, 
     /// <summary>
     /// Whether the classic members have an assignor in common. They need one at all times, in case the group is downgraded to the classic protocol.
     /// </summary>
-    private static bool HasCommon(ConsumerGroup group, string memberId, List<GroupProtocol> protocols)
+    private static bool HasCommonProtocol(ConsumerGroup group, string memberId, List<GroupProtocol> protocols)
     {
         var common = protocols.Select(protocol => protocol.Name).ToHashSet();
         foreach (var member in group.Members.Where(member => member.Classic is not null && member.Id != memberId))

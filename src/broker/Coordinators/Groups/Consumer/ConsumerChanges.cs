@@ -6,7 +6,7 @@ namespace Milena.Coordinators.Groups.Consumer;
 internal static class ConsumerChanges
 {
     /// <summary>Adds or changes a member; what stays as it was is not written again.</summary>
-    public static void Write(this ConsumerGroup group, ConsumerMember member, in Step step)
+    public static void WriteMember(this ConsumerGroup group, ConsumerMember member, in Step step)
     {
         var isKnown = group.TryGetMember(member.Id, out var former);
         if (!isKnown || !member.HasSameMetadata(former!))
@@ -14,25 +14,25 @@ internal static class ConsumerChanges
             step.Effects.Append(ConsumerRecords.OfMember(group.Id, member));
         }
 
-        if (!member.HasSameAssignment(former ?? ConsumerMember.Unknown(member.Id)))
+        if (!member.HasSameAssignment(former ?? ConsumerMember.CreatePlaceholder(member.Id)))
         {
-            step.Effects.Append(ConsumerRecords.OfPosition(group.Id, member));
+            step.Effects.Append(ConsumerRecords.OfCurrentAssignment(group.Id, member));
         }
 
         group.Set(member);
     }
 
     /// <summary>Removes a member, and its regular expression unless another member uses it.</summary>
-    public static void Delete(this ConsumerGroup group, ConsumerMember member, in Step step)
+    public static void DeleteMember(this ConsumerGroup group, ConsumerMember member, in Step step)
     {
         ConsumerRecords.DeleteMember(group.Id, member.Id, step.Effects);
         group.SetTarget(member.Id, null);
         group.RemoveMember(member.Id, out _);
-        group.DropPattern(member.Pattern, step);
+        group.DeletePatternIfUnused(member.Pattern, step);
     }
 
     /// <summary>Forgets a regular expression unless a member still has it.</summary>
-    public static void DropPattern(this ConsumerGroup group, string? pattern, in Step step)
+    public static void DeletePatternIfUnused(this ConsumerGroup group, string? pattern, in Step step)
     {
         if (pattern is not null && group.Patterns.All.ContainsKey(pattern) && group.Members.All(member => member.Pattern != pattern))
         {
@@ -51,7 +51,7 @@ internal static class ConsumerChanges
     {
         group.Epoch = epoch;
         group.TopicsHash = topicsHash;
-        group.Moved();
+        group.InvalidateState();
         step.Effects.Append(ConsumerRecords.OfEpoch(group));
     }
 
@@ -60,7 +60,7 @@ internal static class ConsumerChanges
     {
         foreach (var (memberId, target) in targets)
         {
-            if (!target.Equals(group.TargetOf(memberId)))
+            if (!target.Equals(group.GetTarget(memberId)))
             {
                 group.SetTarget(memberId, target);
                 step.Effects.Append(ConsumerRecords.OfTarget(group.Id, memberId, target));
@@ -69,7 +69,7 @@ internal static class ConsumerChanges
 
         group.AssignmentEpoch = group.Epoch;
         group.AssignedAtMs = step.WallTimeMs;
-        group.Moved();
+        group.InvalidateState();
         step.Effects.Append(ConsumerRecords.OfAssignment(group));
     }
 }

@@ -14,7 +14,7 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
     public const int FirstEpoch = 1;
 
     /// <summary>From this version on, a commit carries the member epoch, and clients can handle STALE_MEMBER_EPOCH.</summary>
-    private const short CommitKnowsStaleEpoch = 9;
+    private const short FirstCommitVersionWithMemberEpoch = 9;
 
     private readonly Dictionary<string, string> _staticMembers = new(StringComparer.Ordinal);
     private readonly Dictionary<PartitionId, string> _owners = [];
@@ -45,13 +45,13 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
     public TopicPatterns Patterns { get; } = new();
 
     /// <summary>Notes that the epochs have changed, so that the state is computed again.</summary>
-    public void Moved() => _isStateStale = true;
+    public void InvalidateState() => _isStateStale = true;
 
     public override void Set(ConsumerMember member)
     {
         if (TryGetMember(member.Id, out var former))
         {
-            Release(former);
+            ReleasePartitions(former);
         }
 
         base.Set(member);
@@ -75,7 +75,7 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
             return false;
         }
 
-        Release(member);
+        ReleasePartitions(member);
         if (member.InstanceId is not null && _staticMembers.GetValueOrDefault(member.InstanceId) == memberId)
         {
             _staticMembers.Remove(member.InstanceId);
@@ -98,7 +98,7 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
     public void SetPattern(string pattern, ResolvedPattern? resolved)
     {
         Patterns.Set(pattern, resolved);
-        Recount();
+        RecountSubscribers();
     }
 
     public override ErrorCode CheckCommit(OffsetCommitRequest request, short version)
@@ -125,7 +125,7 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
             return ErrorCode.IllegalGeneration;
         }
 
-        return version >= CommitKnowsStaleEpoch ? ErrorCode.StaleMemberEpoch : ErrorCode.UnsupportedVersion;
+        return version >= FirstCommitVersionWithMemberEpoch ? ErrorCode.StaleMemberEpoch : ErrorCode.UnsupportedVersion;
     }
 
     public override ErrorCode CheckTransactionalCommit(OffsetCommitRequest request)
@@ -143,15 +143,15 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
 
     public override void Remove(in Step step) => ConsumerRecords.Delete(this, step.Effects);
 
-    public override GroupSnapshot Snapshot() => SnapshotWith(
-        member => $"{member with { Topics = [] }} topics={string.Join(',', member.Topics)} target={TargetOf(member.Id)}",
+    public override GroupSnapshot Snapshot() => CreateSnapshot(
+        member => $"{member with { Topics = [] }} topics={string.Join(',', member.Topics)} target={GetTarget(member.Id)}",
         string.Join(',', SubscribedTopics.Order(StringComparer.Ordinal)));
 
     protected override IEnumerable<string> TopicsOf(ConsumerMember member) =>
         member.Pattern is null ? member.Topics : member.Topics.Union(Patterns.TopicsOf(member.Pattern), StringComparer.Ordinal);
 
     /// <summary>All topics that a member subscribes to, those of its regular expression included.</summary>
-    public IEnumerable<string> SubscriptionOf(ConsumerMember member) => TopicsOf(member);
+    public IEnumerable<string> GetSubscribedTopics(ConsumerMember member) => TopicsOf(member);
 
     /// <summary>
     /// Whether a commit carries the member's epoch, or an older epoch in which the member already owned all the partitions. In that case the member
@@ -175,7 +175,7 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
         {
             foreach (var partition in topic.Partitions)
             {
-                if (!member.Since.Has(new PartitionId(topic.TopicId, partition.PartitionIndex), epoch))
+                if (!member.Since.WasOwnedInEpoch(new PartitionId(topic.TopicId, partition.PartitionIndex), epoch))
                 {
                     return false;
                 }
@@ -201,7 +201,7 @@ internal sealed class ConsumerGroup : AssignedGroup<ConsumerMember>
         return isReconciled ? GroupState.Stable : GroupState.Reconciling;
     }
 
-    private void Release(ConsumerMember member)
+    private void ReleasePartitions(ConsumerMember member)
     {
         foreach (var partition in member.Held)
         {

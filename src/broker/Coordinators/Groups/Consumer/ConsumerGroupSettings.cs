@@ -30,7 +30,7 @@ public sealed record ConsumerGroupSettings : EpochGroupSettings
     public static ConsumerGroupSettings From(StaticSettings settings) => new()
     {
         BrokerId = settings.NodeId,
-        IsServed = GroupSettings.Serves(settings, ConsumerGroup.TypeName),
+        IsServed = GroupSettings.IsProtocolEnabled(settings, ConsumerGroup.TypeName),
         SessionTimeout = BoundedSetting.From(
             settings, "group.consumer.session.timeout.ms", "group.consumer.min.session.timeout.ms", "group.consumer.max.session.timeout.ms"),
         HeartbeatInterval = BoundedSetting.From(

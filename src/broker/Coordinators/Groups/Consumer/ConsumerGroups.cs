@@ -8,9 +8,9 @@ internal sealed class ConsumerGroups : IGroupKind
 {
     private readonly ConsumerReplay _replay;
     private readonly Membership _membership;
-    private readonly GroupHeartbeatHandler _heartbeats;
+    private readonly GroupHeartbeatHandler _heartbeatHandler;
     private readonly ClassicMembers _classicMembers;
-    private readonly DescribeHandler _describing;
+    private readonly DescribeHandler _describeHandler;
 
     public ConsumerGroups(GroupSettings settings, GroupTable groups, Func<Guid> newGuid)
     {
@@ -18,9 +18,9 @@ internal sealed class ConsumerGroups : IGroupKind
         var migration = new Migration(settings, groups);
         _replay = new ConsumerReplay(groups);
         _membership = new Membership(settings.Consumer, groups, migration);
-        _heartbeats = new GroupHeartbeatHandler(settings.Consumer, groups, migration, _membership, targets, newGuid);
+        _heartbeatHandler = new GroupHeartbeatHandler(settings.Consumer, groups, migration, _membership, targets, newGuid);
         _classicMembers = new ClassicMembers(settings, groups, _membership, targets, newGuid);
-        _describing = new DescribeHandler(groups, targets);
+        _describeHandler = new DescribeHandler(groups, targets);
     }
 
     public IReadOnlyCollection<short> KeyTypes => _replay.KeyTypes;
@@ -30,10 +30,10 @@ internal sealed class ConsumerGroups : IGroupKind
         switch (request.Request)
         {
             case ConsumerGroupHeartbeatRequest heartbeat:
-                _heartbeats.Handle(request, heartbeat, step);
+                _heartbeatHandler.Handle(request, heartbeat, step);
                 return true;
             case ConsumerGroupDescribeRequest describe:
-                _describing.Handle(request, describe, step);
+                _describeHandler.Handle(request, describe, step);
                 return true;
             default:
                 return _classicMembers.TryHandle(request, step);

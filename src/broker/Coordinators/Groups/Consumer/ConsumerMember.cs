@@ -33,7 +33,7 @@ internal sealed record ConsumerMember(
     public ClassicMetadata? Classic { get; init; }
 
     /// <summary>A member of which only the id is known so far.</summary>
-    public static ConsumerMember Unknown(string id) =>
+    public static ConsumerMember CreatePlaceholder(string id) =>
         new(id, ClientId: "", ClientHost: "", Rack: null, Topics: [], Assignor: null, RebalanceTimeoutMs: -1);
 
     public bool IsAway => Epoch == StaticLeaveEpoch;
@@ -42,7 +42,7 @@ internal sealed record ConsumerMember(
     public PartitionSet Held => Share.Union(Revoking);
 
     /// <summary>The member with the epoch and the partitions of another one.</summary>
-    public ConsumerMember At(ConsumerMember other) => this with
+    public ConsumerMember WithAssignmentOf(ConsumerMember other) => this with
     {
         Epoch = other.Epoch,
         PreviousEpoch = other.PreviousEpoch,
@@ -54,7 +54,7 @@ internal sealed record ConsumerMember(
 
     /// <summary>True if both members have the same metadata record (subscription, client and settings).</summary>
     public bool HasSameMetadata(ConsumerMember other) =>
-        HasTopicsOf(other)
+        HasSameTopics(other)
         && Pattern == other.Pattern
         && Rack == other.Rack
         && InstanceId == other.InstanceId

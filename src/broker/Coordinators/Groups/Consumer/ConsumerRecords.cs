@@ -49,15 +49,15 @@ internal static class ConsumerRecords
         });
 
     /// <summary>The record of a member's current assignment.</summary>
-    public static CoordinatorRecord OfPosition(string groupId, ConsumerMember member) => new(
+    public static CoordinatorRecord OfCurrentAssignment(string groupId, ConsumerMember member) => new(
         new ConsumerGroupCurrentMemberAssignmentKey { GroupId = groupId, MemberId = member.Id },
         new ConsumerGroupCurrentMemberAssignmentValue
         {
             MemberEpoch = member.Epoch,
             PreviousMemberEpoch = member.PreviousEpoch,
             State = (sbyte)member.State,
-            AssignedPartitions = ToList(member.Share, member.Since),
-            PartitionsPendingRevocation = ToList(member.Revoking, member.Since),
+            AssignedPartitions = ToTopicPartitions(member.Share, member.Since),
+            PartitionsPendingRevocation = ToTopicPartitions(member.Revoking, member.Since),
         });
 
     public static CoordinatorRecord OfPattern(string groupId, string pattern, ResolvedPattern? resolved)
@@ -102,7 +102,7 @@ internal static class ConsumerRecords
         effects.Append(new(new ConsumerGroupMetadataKey { GroupId = group.Id }, Value: null));
     }
 
-    private static List<ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions> ToList(PartitionSet partitions, PartitionEpochs assignmentEpochs) =>
+    private static List<ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions> ToTopicPartitions(PartitionSet partitions, PartitionEpochs assignmentEpochs) =>
         [.. partitions.ByTopic.Select(topic => new ConsumerGroupCurrentMemberAssignmentValue.TopicPartitions
         {
             TopicId = topic.Topic,

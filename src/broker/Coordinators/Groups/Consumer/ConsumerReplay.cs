@@ -10,9 +10,9 @@ internal sealed class ConsumerReplay : GroupReplay<ConsumerGroup>
         : base(groups, id => new ConsumerGroup(id))
     {
         On<ConsumerGroupMetadataKey, ConsumerGroupMetadataValue>(ApplyEpoch);
-        On<ConsumerGroupCurrentMemberAssignmentKey, ConsumerGroupCurrentMemberAssignmentValue>(ApplyPosition);
+        On<ConsumerGroupCurrentMemberAssignmentKey, ConsumerGroupCurrentMemberAssignmentValue>(ApplyCurrentAssignment);
         On<ConsumerGroupMemberMetadataKey, ConsumerGroupMemberMetadataValue>(ApplyMember);
-        On<ConsumerGroupTargetAssignmentMetadataKey, ConsumerGroupTargetAssignmentMetadataValue>(ApplyAssignment);
+        On<ConsumerGroupTargetAssignmentMetadataKey, ConsumerGroupTargetAssignmentMetadataValue>(ApplyAssignmentEpoch);
         On<ConsumerGroupTargetAssignmentMemberKey, ConsumerGroupTargetAssignmentMemberValue>(ApplyTargetAssignment);
         On<ConsumerGroupRegularExpressionKey, ConsumerGroupRegularExpressionValue>(ApplyPattern);
 
@@ -30,15 +30,15 @@ internal sealed class ConsumerReplay : GroupReplay<ConsumerGroup>
 
         group.Epoch = recorded.Epoch;
         group.TopicsHash = recorded.MetadataHash;
-        group.Moved();
+        group.InvalidateState();
     }
 
-    private static void ApplyAssignment(
+    private static void ApplyAssignmentEpoch(
         ConsumerGroup group, ConsumerGroupTargetAssignmentMetadataKey key, ConsumerGroupTargetAssignmentMetadataValue? recorded)
     {
         group.AssignmentEpoch = recorded?.AssignmentEpoch ?? 0;
         group.AssignedAtMs = recorded?.AssignmentTimestamp ?? 0;
-        group.Moved();
+        group.InvalidateState();
     }
 
     private static void ApplyTargetAssignment(
@@ -92,13 +92,13 @@ internal sealed class ConsumerReplay : GroupReplay<ConsumerGroup>
         };
         if (group.TryGetMember(key.MemberId, out var former))
         {
-            member = member.At(former);
+            member = member.WithAssignmentOf(former);
         }
 
         group.Set(member);
     }
 
-    private static void ApplyPosition(
+    private static void ApplyCurrentAssignment(
         ConsumerGroup group, ConsumerGroupCurrentMemberAssignmentKey key, ConsumerGroupCurrentMemberAssignmentValue? recorded)
     {
         if (recorded is null)
@@ -106,7 +106,7 @@ internal sealed class ConsumerReplay : GroupReplay<ConsumerGroup>
             // The tombstone of the member itself follows.
             if (group.TryGetMember(key.MemberId, out var known))
             {
-                group.Set(known.At(ConsumerMember.Unknown(key.MemberId)));
+                group.Set(known.WithAssignmentOf(ConsumerMember.CreatePlaceholder(key.MemberId)));
             }
 
             return;
@@ -114,7 +114,7 @@ internal sealed class ConsumerReplay : GroupReplay<ConsumerGroup>
 
         if (!group.TryGetMember(key.MemberId, out var member))
         {
-            member = ConsumerMember.Unknown(key.MemberId);
+            member = ConsumerMember.CreatePlaceholder(key.MemberId);
         }
 
         group.Set(member with

@@ -20,7 +20,7 @@ internal sealed class DescribeHandler(GroupTable groups, TargetAssignments targe
         {
             if (groups.TryGet(groupId, out ConsumerGroup? group))
             {
-                response.Groups.Add(Describe(group, step.Cluster));
+                response.Groups.Add(DescribeGroup(group, step.Cluster));
                 continue;
             }
 
@@ -28,14 +28,14 @@ internal sealed class DescribeHandler(GroupTable groups, TargetAssignments targe
             {
                 GroupId = groupId,
                 ErrorCode = ErrorCode.GroupIdNotFound,
-                ErrorMessage = ErrorText.Clip(groups.WhyNotFound(groupId, ConsumerGroup.TypeName)),
+                ErrorMessage = ErrorText.Clip(groups.GetNotFoundMessage(groupId, ConsumerGroup.TypeName)),
             });
         }
 
         step.Effects.Reply(envelope.ReplyTo, response);
     }
 
-    private ConsumerGroupDescribeResponse.DescribedGroup Describe(ConsumerGroup group, MetadataImage cluster) => new()
+    private ConsumerGroupDescribeResponse.DescribedGroup DescribeGroup(ConsumerGroup group, MetadataImage cluster) => new()
     {
         GroupId = group.Id,
         GroupState = group.State.ToString(),
@@ -53,7 +53,7 @@ internal sealed class DescribeHandler(GroupTable groups, TargetAssignments targe
             SubscribedTopicNames = [.. member.Topics],
             SubscribedTopicRegex = member.Pattern ?? "",
             Assignment = ToAssignment(member.Share, cluster),
-            TargetAssignment = ToAssignment(group.TargetOf(member.Id), cluster),
+            TargetAssignment = ToAssignment(group.GetTarget(member.Id), cluster),
             MemberType = member.Classic is null ? ConsumerMemberType : ClassicMemberType,
         })],
     };

@@ -19,7 +19,7 @@ internal static class EmbeddedProtocol
     }
 
     /// <summary>Reads an assignment. It has no bytes at all if the group never completed a rebalance.</summary>
-    public static bool TryReadShare(ReadOnlyMemory<byte> bytes, MetadataImage cluster, [NotNullWhen(true)] out PartitionSet? share)
+    public static bool TryReadAssignment(ReadOnlyMemory<byte> bytes, MetadataImage cluster, [NotNullWhen(true)] out PartitionSet? share)
     {
         share = PartitionSet.Empty;
         if (bytes.Length == 0)
@@ -32,12 +32,12 @@ internal static class EmbeddedProtocol
             return false;
         }
 
-        share = Resolve(assignment.AssignedPartitions, topic => topic.Topic, topic => topic.Partitions, cluster);
+        share = ResolveTopicIds(assignment.AssignedPartitions, topic => topic.Topic, topic => topic.Partitions, cluster);
         return true;
     }
 
     /// <summary>Converts topic names to ids, and skips topics that do not exist.</summary>
-    public static PartitionSet Resolve<T>(
+    public static PartitionSet ResolveTopicIds<T>(
         IEnumerable<T> topics, Func<T, string> nameOf, Func<T, IEnumerable<int>> partitionsOf, MetadataImage cluster)
     {
         var existingTopics = topics.Where(topic => cluster.FindTopic(nameOf(topic)) is not null);
@@ -45,7 +45,7 @@ internal static class EmbeddedProtocol
     }
 
     /// <param name="subscription">The member's subscription. The assignment is written in the same version.</param>
-    public static byte[] WriteShare(PartitionSet share, ReadOnlyMemory<byte> subscription, MetadataImage cluster)
+    public static byte[] WriteAssignment(PartitionSet share, ReadOnlyMemory<byte> subscription, MetadataImage cluster)
     {
         TryReadVersion(subscription, out var version);
         var assignment = new ConsumerProtocolAssignment

@@ -18,7 +18,7 @@ internal sealed class GroupHeartbeatHandler(
         if (error is null)
         {
             var isLeaving = request.MemberEpoch < 0;
-            error = isLeaving ? Leave(request, response, step) : Heartbeat(envelope, request, response, step);
+            error = isLeaving ? HandleLeave(request, response, step) : HandleHeartbeat(envelope, request, response, step);
         }
 
         if (error is { } rejected)
@@ -58,14 +58,14 @@ internal sealed class GroupHeartbeatHandler(
         return hasTimeout && hasSubscription && request.TopicPartitions is not null;
     }
 
-    private GroupError? Leave(ConsumerGroupHeartbeatRequest request, ConsumerGroupHeartbeatResponse response, in Step step)
+    private GroupError? HandleLeave(ConsumerGroupHeartbeatRequest request, ConsumerGroupHeartbeatResponse response, in Step step)
     {
         if (!groups.TryGet(request.GroupId, out ConsumerGroup? group))
         {
-            return NoGroup(request.GroupId);
+            return CreateGroupNotFoundError(request.GroupId);
         }
 
-        if (Find(group, request, out var member) is { } error)
+        if (FindMember(group, request, out var member) is { } error)
         {
             return error;
         }
@@ -84,7 +84,7 @@ internal sealed class GroupHeartbeatHandler(
         return null;
     }
 
-    private GroupError? Heartbeat(
+    private GroupError? HandleHeartbeat(
         in CoordinatorRequest envelope, ConsumerGroupHeartbeatRequest request, ConsumerGroupHeartbeatResponse response, in Step step)
     {
         var isJoining = request.MemberEpoch == HeartbeatChecks.JoinEpoch;
@@ -92,10 +92,10 @@ internal sealed class GroupHeartbeatHandler(
         {
             if (!isJoining)
             {
-                return NoGroup(request.GroupId);
+                return CreateGroupNotFoundError(request.GroupId);
             }
 
-            var rejection = migration.Open(request.GroupId, step, out group);
+            var rejection = migration.CreateOrUpgradeGroup(request.GroupId, step, out group);
             if (rejection is not null)
             {
                 return rejection;
@@ -121,7 +121,7 @@ internal sealed class GroupHeartbeatHandler(
 
         var member = ApplyRequest(former, envelope, request);
         targets.Subscribe(group, member, envelope.MaySeeTopic ?? (_ => true), step);
-        var assignmentError = targets.Assign(group, step, isResubscribed: !isJoining && !member.HasTopicsOf(former));
+        var assignmentError = targets.Assign(group, step, isResubscribed: !isJoining && !member.HasSameTopics(former));
         if (assignmentError is not null)
         {
             return assignmentError;
@@ -129,7 +129,7 @@ internal sealed class GroupHeartbeatHandler(
 
         if (group.MayAdvance(member, request.MemberEpoch, owned is not null, step.Now))
         {
-            member = membership.Advance(group, member.Id, owned, step);
+            member = membership.ReconcileMember(group, member.Id, owned, step);
         }
 
         if (member.Epoch == former.Epoch && !member.Share.IsSubsetOf(former.Share))
@@ -140,7 +140,7 @@ internal sealed class GroupHeartbeatHandler(
         membership.RenewSession(group, member, step);
         response.MemberId = member.Id;
         response.MemberEpoch = member.Epoch;
-        response.HeartbeatIntervalMs = (int)IntervalOf(envelope, group, member, step).TotalMilliseconds;
+        response.HeartbeatIntervalMs = (int)GetHeartbeatInterval(envelope, group, member, step).TotalMilliseconds;
         var reportsOtherPartitions = owned is not null && !owned.Equals(member.Share);
         var mayHaveMissedResponse = request.MemberEpoch != former.Epoch
             || member.State == MemberState.Revoking
@@ -167,7 +167,7 @@ internal sealed class GroupHeartbeatHandler(
             return membership.Admit(group, memberId, request.InstanceId, speaksClassic: false, step, out member);
         }
 
-        if (Find(group, request, out member) is { } error)
+        if (FindMember(group, request, out member) is { } error)
         {
             return error;
         }
@@ -216,10 +216,10 @@ internal sealed class GroupHeartbeatHandler(
         return new ConsumerGroupHeartbeatResponse.AssignmentStruct { TopicPartitions = [.. topics] };
     }
 
-    private static GroupError NoGroup(string groupId) => new(ErrorCode.GroupIdNotFound, $"Consumer group {groupId} not found.");
+    private static GroupError CreateGroupNotFoundError(string groupId) => new(ErrorCode.GroupIdNotFound, $"Consumer group {groupId} not found.");
 
     /// <param name="member">Set where there is no rejection.</param>
-    private static GroupError? Find(ConsumerGroup group, ConsumerGroupHeartbeatRequest request, out ConsumerMember member)
+    private static GroupError? FindMember(ConsumerGroup group, ConsumerGroupHeartbeatRequest request, out ConsumerMember member)
     {
         member = null!;
         if (request.InstanceId is not { } instanceId)
@@ -254,7 +254,7 @@ internal sealed class GroupHeartbeatHandler(
     /// Shortens the interval until the group is settled. Otherwise members that join together would learn their new assignments a whole interval
     /// later.
     /// </summary>
-    private TimeSpan IntervalOf(in CoordinatorRequest envelope, ConsumerGroup group, ConsumerMember member, in Step step)
+    private TimeSpan GetHeartbeatInterval(in CoordinatorRequest envelope, ConsumerGroup group, ConsumerMember member, in Step step)
     {
         var interval = settings.HeartbeatIntervalOf(group.Id, step.Cluster);
         var isReconciled = group.Epoch == group.AssignmentEpoch

@@ -9,7 +9,7 @@ internal static class HeartbeatChecks
     public const int JoinEpoch = 0;
 
     /// <summary>From this version on members choose their ids themselves (KIP-1082).</summary>
-    private const short MemberIdIsMandatory = 1;
+    private const short FirstVersionWithMandatoryMemberId = 1;
 
     public static GroupError? Check(
         ConsumerGroupHeartbeatRequest request, short version, string clientId, ConsumerGroupSettings settings)
@@ -46,7 +46,7 @@ internal static class HeartbeatChecks
             return "RackId can't be empty.";
         }
 
-        var needsMemberId = version >= MemberIdIsMandatory || request.MemberEpoch != JoinEpoch;
+        var needsMemberId = version >= FirstVersionWithMandatoryMemberId || request.MemberEpoch != JoinEpoch;
         if (request.MemberId.Length == 0 && needsMemberId)
         {
             return "MemberId can't be empty.";

@@ -36,7 +36,7 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
                         + "another group.instance.id.");
             }
 
-            member = Replace(group, current, memberId, step);
+            member = ReplaceStaticMember(group, current, memberId, step);
             return null;
         }
 
@@ -45,7 +45,7 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
             return null;
         }
 
-        member = ConsumerMember.Unknown(memberId) with { InstanceId = instanceId };
+        member = ConsumerMember.CreatePlaceholder(memberId) with { InstanceId = instanceId };
         if (group.Members.Count >= settings.MaxSize)
         {
             return new GroupError(
@@ -57,7 +57,7 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
     }
 
     /// <summary>Moves a member one step closer to its target assignment.</summary>
-    public ConsumerMember Advance(ConsumerGroup group, string memberId, PartitionSet? owned, in Step step)
+    public ConsumerMember ReconcileMember(ConsumerGroup group, string memberId, PartitionSet? owned, in Step step)
     {
         group.TryGetMember(memberId, out var member);
         var reconciled = Reconciliation.Advance(group, member!, owned);
@@ -66,7 +66,7 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
             return reconciled;
         }
 
-        group.Write(reconciled, step);
+        group.WriteMember(reconciled, step);
         _revocations.End(group.Id, memberId, step);
         if (reconciled.State == MemberState.Revoking)
         {
@@ -85,7 +85,7 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
     }
 
     /// <summary>Starts the rebalance timeout of a classic member that was asked to join again.</summary>
-    public void AwaitJoin(ConsumerGroup group, ConsumerMember member, in Step step)
+    public void StartRejoinTimeout(ConsumerGroup group, ConsumerMember member, in Step step)
     {
         if (!_revocations.Has(group.Id, member.Id))
         {
@@ -97,14 +97,14 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
     public void LeaveTemporarily(ConsumerGroup group, ConsumerMember member, in Step step)
     {
         _revocations.End(group.Id, member.Id, step);
-        group.Write(
+        group.WriteMember(
             member with
             {
                 Epoch = ConsumerMember.StaticLeaveEpoch,
                 PreviousEpoch = member.Epoch,
                 State = MemberState.Stable,
                 Revoking = PartitionSet.Empty,
-                Since = member.Since.For(member.Share, member.Epoch)
+                Since = member.Since.WithPartitions(member.Share, member.Epoch)
             },
             step);
     }
@@ -114,13 +114,13 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
     {
         foreach (var member in members)
         {
-            Forget(group.Id, member.Id, step);
-            group.Delete(member, step);
+            CancelMemberTimers(group.Id, member.Id, step);
+            group.DeleteMember(member, step);
         }
 
         if (group.Members.Count == 0)
         {
-            group.Emptied(step.WallTimeMs);
+            group.MarkEmpty(step.WallTimeMs);
         }
 
         if (members.Count == 0)
@@ -128,24 +128,24 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
             return;
         }
 
-        if (!CloseIfClassic(group, step))
+        if (!TryDowngradeToClassic(group, step))
         {
-            TargetAssignments.Refresh(group, isChanged: true, step);
+            TargetAssignments.BumpEpochIfChanged(group, isChanged: true, step);
         }
     }
 
-    /// <inheritdoc cref="Migration.CloseIfClassic"/>
-    public bool CloseIfClassic(ConsumerGroup group, in Step step)
+    /// <inheritdoc cref="Migration.TryDowngradeToClassic"/>
+    public bool TryDowngradeToClassic(ConsumerGroup group, in Step step)
     {
         var memberIds = group.Members.Select(member => member.Id).ToList();
-        if (!migration.CloseIfClassic(group, step))
+        if (!migration.TryDowngradeToClassic(group, step))
         {
             return false;
         }
 
         foreach (var memberId in memberIds)
         {
-            Forget(group.Id, memberId, step);
+            CancelMemberTimers(group.Id, memberId, step);
         }
 
         return true;
@@ -155,7 +155,7 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
     {
         foreach (var group in groups.All.OfType<ConsumerGroup>())
         {
-            group.Emptied(step.WallTimeMs);
+            group.MarkEmpty(step.WallTimeMs);
             foreach (var member in group.Members)
             {
                 RenewSession(group, member, step);
@@ -180,7 +180,7 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
             return false;
         }
 
-        if (sessions.IsOver(timer, step) && groups.TryGet(timer.Owner, out ConsumerGroup? group) && group.TryGetMember(timer.Member, out var member))
+        if (sessions.TryExpire(timer, step) && groups.TryGet(timer.Owner, out ConsumerGroup? group) && group.TryGetMember(timer.Member, out var member))
         {
             Remove(group, [member], step);
         }
@@ -189,21 +189,21 @@ internal sealed class Membership(ConsumerGroupSettings settings, GroupTable grou
     }
 
     /// <summary>Replaces a static member that has rejoined under a new id. It keeps its assignment.</summary>
-    private ConsumerMember Replace(ConsumerGroup group, ConsumerMember former, string memberId, in Step step)
+    private ConsumerMember ReplaceStaticMember(ConsumerGroup group, ConsumerMember former, string memberId, in Step step)
     {
-        var target = group.TargetOf(former.Id);
-        Forget(group.Id, former.Id, step);
+        var target = group.GetTarget(former.Id);
+        CancelMemberTimers(group.Id, former.Id, step);
         var member = former with { Id = memberId, Epoch = 0, PreviousEpoch = 0, State = MemberState.Stable };
         ConsumerRecords.DeleteMember(group.Id, former.Id, step.Effects);
         group.SetTarget(former.Id, null);
         group.RemoveMember(former.Id, out _);
         group.SetTarget(memberId, target);
         step.Effects.Append(ConsumerRecords.OfTarget(group.Id, memberId, target));
-        group.Write(member, step);
+        group.WriteMember(member, step);
         return member;
     }
 
-    private void Forget(string groupId, string memberId, in Step step)
+    private void CancelMemberTimers(string groupId, string memberId, in Step step)
     {
         _sessions.End(groupId, memberId, step);
         _revocations.End(groupId, memberId, step);

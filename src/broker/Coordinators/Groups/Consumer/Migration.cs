@@ -15,7 +15,7 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
     /// Creates the group for the first member of the consumer protocol. Members of an existing classic group stay and keep their protocol.
     /// </summary>
     /// <param name="group">Set where there is no rejection.</param>
-    public GroupError? Open(string groupId, in Step step, out ConsumerGroup group)
+    public GroupError? CreateOrUpgradeGroup(string groupId, in Step step, out ConsumerGroup group)
     {
         group = new ConsumerGroup(groupId) { Epoch = ConsumerGroup.FirstEpoch };
         if (!groups.TryGet(groupId, out var former))
@@ -24,21 +24,21 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
             return null;
         }
 
-        if (former is not ClassicGroup classic || !TryConvert(classic, group, step))
+        if (former is not ClassicGroup classic || !TryConvertMembers(classic, group, step))
         {
             return new GroupError(ErrorCode.GroupIdNotFound, $"Group {groupId} is not a consumer group.");
         }
 
-        Release(classic, step);
+        AbortClassicRebalance(classic, step);
         classic.Remove(step);
         groups.Set(group);
-        Write(group, step);
+        AppendGroupRecords(group, step);
         return null;
     }
 
     /// <summary>Downgrades a group that has only classic members left. They then assign their partitions themselves again.</summary>
     /// <returns>Whether the group is a classic one now.</returns>
-    public bool CloseIfClassic(ConsumerGroup group, in Step step)
+    public bool TryDowngradeToClassic(ConsumerGroup group, in Step step)
     {
         if (!CanDowngrade(group))
         {
@@ -53,7 +53,7 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
                 RebalanceTimeoutMs = member.RebalanceTimeoutMs,
                 SessionTimeoutMs = member.Classic!.SessionTimeoutMs,
                 Protocols = member.Classic.Protocols,
-                Assignment = EmbeddedProtocol.WriteShare(member.Share, member.Classic.Protocols[0].Metadata, step.Cluster),
+                Assignment = EmbeddedProtocol.WriteAssignment(member.Share, member.Classic.Protocols[0].Metadata, step.Cluster),
             });
         }
 
@@ -65,10 +65,10 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
         step.Effects.Append(ClassicRecords.OfGroup(classic));
         foreach (var member in classic.Members)
         {
-            ClassicRebalancer.Touch(classic, member, step);
+            ClassicRebalancer.RenewSession(classic, member, step);
         }
 
-        _rebalancer.Prepare(classic, step);
+        _rebalancer.PrepareRebalance(classic, step);
         return true;
     }
 
@@ -81,7 +81,7 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
 
     /// <summary>Copies the members of a classic group. They keep the partitions of the last generation.</summary>
     /// <returns>False if the group may not change, or its members are not consumers.</returns>
-    private bool TryConvert(ClassicGroup classic, ConsumerGroup group, in Step step)
+    private bool TryConvertMembers(ClassicGroup classic, ConsumerGroup group, in Step step)
     {
         if (classic.Members.Count == 0)
         {
@@ -99,7 +99,7 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
         foreach (var member in classic.Members)
         {
             if (!EmbeddedProtocol.TryReadSubscription(member.Protocols[0].Metadata, out var subscription)
-                || !EmbeddedProtocol.TryReadShare(member.Assignment, step.Cluster, out var share))
+                || !EmbeddedProtocol.TryReadAssignment(member.Assignment, step.Cluster, out var share))
             {
                 return false;
             }
@@ -120,7 +120,7 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
                 Epoch = classic.Generation,
                 PreviousEpoch = classic.Generation,
                 Share = share,
-                Since = PartitionEpochs.Empty.For(share, classic.Generation),
+                Since = PartitionEpochs.Empty.WithPartitions(share, classic.Generation),
                 Classic = new ClassicMetadata(member.SessionTimeoutMs, member.Protocols),
             });
         }
@@ -129,11 +129,11 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
     }
 
     /// <summary>Asks the members that wait for the classic rebalance to join again, and cancels the classic timers.</summary>
-    private static void Release(ClassicGroup classic, in Step step)
+    private static void AbortClassicRebalance(ClassicGroup classic, in Step step)
     {
         foreach (var member in classic.Members)
         {
-            step.FailParked(classic, member, member.Id, ErrorCode.RebalanceInProgress);
+            step.FailParkedRequests(classic, member, member.Id, ErrorCode.RebalanceInProgress);
             step.Effects.CancelTimer(TimerKinds.SessionOf(classic.Id, member.Id));
         }
 
@@ -141,7 +141,7 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
         step.Effects.CancelTimer(TimerKinds.SyncOf(classic.Id));
     }
 
-    private static void Write(ConsumerGroup group, in Step step)
+    private static void AppendGroupRecords(ConsumerGroup group, in Step step)
     {
         if (group.Members.Count == 0)
         {
@@ -151,8 +151,8 @@ internal sealed class Migration(GroupSettings settings, GroupTable groups)
         foreach (var member in group.Members)
         {
             step.Effects.Append(ConsumerRecords.OfMember(group.Id, member));
-            step.Effects.Append(ConsumerRecords.OfPosition(group.Id, member));
-            step.Effects.Append(ConsumerRecords.OfTarget(group.Id, member.Id, group.TargetOf(member.Id)));
+            step.Effects.Append(ConsumerRecords.OfCurrentAssignment(group.Id, member));
+            step.Effects.Append(ConsumerRecords.OfTarget(group.Id, member.Id, group.GetTarget(member.Id)));
         }
 
         step.Effects.Append(ConsumerRecords.OfEpoch(group));

@@ -28,11 +28,11 @@ internal sealed class PartitionEpochs
         return new PartitionEpochs(epochsByPartition);
     }
 
-    public bool Has(PartitionId partition, int epoch) => _epochs.TryGetValue(partition, out var since) && since <= epoch;
+    public bool WasOwnedInEpoch(PartitionId partition, int epoch) => _epochs.TryGetValue(partition, out var since) && since <= epoch;
 
     /// <summary>The epochs for a new set of partitions. Partitions that the member keeps also keep their epochs.</summary>
     /// <param name="epoch">The member's epoch, which new partitions get.</param>
-    public PartitionEpochs For(PartitionSet partitions, int epoch) =>
+    public PartitionEpochs WithPartitions(PartitionSet partitions, int epoch) =>
         Of(partitions.Select(partition => (partition, _epochs.GetValueOrDefault(partition, epoch))));
 
     public override string ToString() =>

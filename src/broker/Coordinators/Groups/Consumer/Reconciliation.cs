@@ -20,7 +20,7 @@ internal static class Reconciliation
         var epoch = member.Epoch;
         if (member.State == MemberState.Revoking)
         {
-            if (MayOwn(member.Revoking, owned))
+            if (MayStillOwnAny(member.Revoking, owned))
             {
                 return member;
             }
@@ -29,24 +29,24 @@ internal static class Reconciliation
             epoch++;
         }
 
-        var target = group.TargetOf(member.Id);
+        var target = group.GetTarget(member.Id);
         var kept = member.Share.Intersect(target);
         var revoked = member.Share.Except(kept);
-        if (revoked.Count > 0 && MayOwn(revoked, owned))
+        if (revoked.Count > 0 && MayStillOwnAny(revoked, owned))
         {
-            return Move(member, epoch, MemberState.Revoking, kept, revoked);
+            return UpdateAssignment(member, epoch, MemberState.Revoking, kept, revoked);
         }
 
         // The member's own partitions count as free: they were in Revoking, and the member has just revoked them.
         var free = target.Except(kept).Where(partition => group.IsFree(partition, member.Id));
         var isComplete = kept.Count + free.Count == target.Count;
         var state = isComplete ? MemberState.Stable : MemberState.Waiting;
-        return Move(member, group.AssignmentEpoch, state, kept.Union(free), PartitionSet.Empty);
+        return UpdateAssignment(member, group.AssignmentEpoch, state, kept.Union(free), PartitionSet.Empty);
     }
 
-    private static bool MayOwn(PartitionSet revoked, PartitionSet? owned) => owned is null || owned.Overlaps(revoked);
+    private static bool MayStillOwnAny(PartitionSet revoked, PartitionSet? owned) => owned is null || owned.Overlaps(revoked);
 
-    private static ConsumerMember Move(ConsumerMember member, int epoch, MemberState state, PartitionSet share, PartitionSet revoking)
+    private static ConsumerMember UpdateAssignment(ConsumerMember member, int epoch, MemberState state, PartitionSet share, PartitionSet revoking)
     {
         var updated = member with { Epoch = epoch, State = state, Share = share, Revoking = revoking };
         if (updated.HasSameAssignment(member))
@@ -54,6 +54,6 @@ internal static class Reconciliation
             return member;
         }
 
-        return updated with { PreviousEpoch = member.Epoch, Since = member.Since.For(updated.Held, epoch) };
+        return updated with { PreviousEpoch = member.Epoch, Since = member.Since.WithPartitions(updated.Held, epoch) };
     }
 }

@@ -7,13 +7,13 @@ namespace Milena.Coordinators.Groups.Consumer;
 /// <summary>Detects when a consumer group needs a new target assignment, and computes it.</summary>
 internal sealed class TargetAssignments(ConsumerGroupSettings settings, int maxBatchBytes)
 {
-    private const int BytesOfPartition = sizeof(int);
+    private const int BytesPerPartition = sizeof(int);
 
-    private static readonly IReadOnlyList<IPartitionAssignor> Known = [new UniformAssignor(), new RangeAssignor()];
+    private static readonly IReadOnlyList<IPartitionAssignor> BuiltInAssignors = [new UniformAssignor(), new RangeAssignor()];
 
     /// <summary>The assignors that the broker's settings name, without those that are not implemented.</summary>
     private readonly IReadOnlyList<IPartitionAssignor> _assignors =
-        [.. settings.Assignors.SelectMany(name => Known.Where(assignor => assignor.Name == name))];
+        [.. settings.Assignors.SelectMany(name => BuiltInAssignors.Where(assignor => assignor.Name == name))];
 
     /// <summary>
     /// Stores a member's subscription. The group gets a new epoch if the subscription or the cluster's topics require a new assignment.
@@ -22,10 +22,10 @@ internal sealed class TargetAssignments(ConsumerGroupSettings settings, int maxB
     public void Subscribe(ConsumerGroup group, ConsumerMember member, Func<string, bool> maySee, in Step step)
     {
         var isChanged = !group.TryGetMember(member.Id, out var former)
-            || !member.HasTopicsOf(former)
+            || !member.HasSameTopics(former)
             || member.Pattern != former.Pattern
             || member.Assignor != former.Assignor;
-        group.Write(member, step);
+        group.WriteMember(member, step);
         // As in Kafka, a member gets the topics that it names first, and those of a new expression with its next heartbeat.
         var isDeferred = member.Topics.Count > 0 && member.Pattern != former?.Pattern;
         if (!isDeferred && member.Pattern is { } pattern)
@@ -40,15 +40,15 @@ internal sealed class TargetAssignments(ConsumerGroupSettings settings, int maxB
 
         if (former?.Pattern != member.Pattern)
         {
-            group.DropPattern(former?.Pattern, step);
+            group.DeletePatternIfUnused(former?.Pattern, step);
         }
 
-        Refresh(group, isChanged, step);
+        BumpEpochIfChanged(group, isChanged, step);
     }
 
     /// <summary>Gives the group a new epoch, if it needs one.</summary>
     /// <param name="isChanged">True if members or subscriptions have changed.</param>
-    public static void Refresh(ConsumerGroup group, bool isChanged, in Step step)
+    public static void BumpEpochIfChanged(ConsumerGroup group, bool isChanged, in Step step)
     {
         if (group.HaveTopicsChanged(step.Cluster, isChanged, out var hash) || isChanged)
         {
@@ -75,9 +75,9 @@ internal sealed class TargetAssignments(ConsumerGroupSettings settings, int maxB
 
         var cluster = step.Cluster;
         var subscribers = group.Members.Select(member => CreateSubscriber(group, member, cluster)).ToList();
-        var targets = AssignorOf(group).Assign(subscribers);
+        var targets = SelectAssignor(group).Assign(subscribers);
         var bytes = targets.Sum(target =>
-            (long)RecordSizes.Fixed + RecordSizes.OfText(group.Id) + RecordSizes.OfText(target.Key) + (target.Value.Count * BytesOfPartition));
+            (long)RecordSizes.Fixed + RecordSizes.OfText(group.Id) + RecordSizes.OfText(target.Key) + (target.Value.Count * BytesPerPartition));
         if (bytes > maxBatchBytes)
         {
             return new GroupError(
@@ -91,16 +91,16 @@ internal sealed class TargetAssignments(ConsumerGroupSettings settings, int maxB
 
     private static Subscriber CreateSubscriber(ConsumerGroup group, ConsumerMember member, MetadataImage cluster)
     {
-        var existingTopics = group.SubscriptionOf(member)
+        var existingTopics = group.GetSubscribedTopics(member)
             .Order(StringComparer.Ordinal)
             .Select(cluster.FindTopic)
             .OfType<TopicImage>();
-        return new Subscriber(member.Id, member.InstanceId, [.. existingTopics], group.TargetOf(member.Id));
+        return new Subscriber(member.Id, member.InstanceId, [.. existingTopics], group.GetTarget(member.Id));
     }
 
     /// <summary>The assignor that most members ask for. In a tie, the first in the broker's settings wins.</summary>
-    private IPartitionAssignor AssignorOf(ConsumerGroup group) =>
-        _assignors.MaxBy(assignor => group.Members.Count(member => member.Assignor == assignor.Name)) ?? Known[0];
+    private IPartitionAssignor SelectAssignor(ConsumerGroup group) =>
+        _assignors.MaxBy(assignor => group.Members.Count(member => member.Assignor == assignor.Name)) ?? BuiltInAssignors[0];
 
-    public string AssignorNameOf(ConsumerGroup group) => AssignorOf(group).Name;
+    public string AssignorNameOf(ConsumerGroup group) => SelectAssignor(group).Name;
 }

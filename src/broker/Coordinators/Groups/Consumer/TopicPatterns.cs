@@ -26,7 +26,7 @@ internal sealed class TopicPatterns
     /// <summary>After this time, unchanged topics are matched again, because members may have been authorized to see more of them.</summary>
     private static readonly TimeSpan MaxInterval = TimeSpan.FromMinutes(10);
 
-    private readonly Dictionary<string, (ImmutableDictionary<string, TopicImage> Topics, DateTimeOffset At)> _compared = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, (ImmutableDictionary<string, TopicImage> Topics, DateTimeOffset At)> _lastMatches = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, ResolvedPattern> _resolved = new(StringComparer.Ordinal);
 
     public IReadOnlyDictionary<string, ResolvedPattern> All => _resolved;
@@ -35,7 +35,7 @@ internal sealed class TopicPatterns
 
     public static GroupError? Check(string pattern)
     {
-        if (Compile(pattern, out var problem) is not null)
+        if (CompilePattern(pattern, out var problem) is not null)
         {
             return null;
         }
@@ -51,7 +51,7 @@ internal sealed class TopicPatterns
     {
         var topics = step.Cluster.TopicsByName;
         var former = _resolved.GetValueOrDefault(pattern);
-        if (former is not null && _compared.TryGetValue(pattern, out var lastMatch))
+        if (former is not null && _lastMatches.TryGetValue(pattern, out var lastMatch))
         {
             var interval = ReferenceEquals(lastMatch.Topics, topics) ? MaxInterval : MinInterval;
             if (step.Now - lastMatch.At < interval)
@@ -60,9 +60,9 @@ internal sealed class TopicPatterns
             }
         }
 
-        _compared[pattern] = (topics, step.Now);
+        _lastMatches[pattern] = (topics, step.Now);
         // A stored expression that this version refuses matches no topic, and must not stop its group.
-        var regex = Compile(pattern, out _);
+        var regex = CompilePattern(pattern, out _);
         var matching = topics.Keys.Where(name => regex?.IsMatch(name) == true && maySee(name)).Order(StringComparer.Ordinal).ToList();
         if (former is not null && former.Topics.SequenceEqual(matching, StringComparer.Ordinal))
         {
@@ -77,7 +77,7 @@ internal sealed class TopicPatterns
         if (resolved is null)
         {
             _resolved.Remove(pattern);
-            _compared.Remove(pattern);
+            _lastMatches.Remove(pattern);
         }
         else
         {
@@ -87,7 +87,7 @@ internal sealed class TopicPatterns
 
     /// <summary>The expression must match a whole name.</summary>
     /// <returns>Null if the expression is refused.</returns>
-    private static RegularExpression? Compile(string pattern, out string problem)
+    private static RegularExpression? CompilePattern(string pattern, out string problem)
     {
         if (pattern.Length > MaxPatternLength)
         {

@@ -19,11 +19,11 @@ internal sealed class UniformAssignor : IPartitionAssignor
             .GroupBy(entry => (entry.Id, entry.Length), entry => entry.Share)
             .OrderBy(topic => topic.Key.Id)
             .ToDictionary(topic => topic.Key, topic => topic.ToList());
-        var owners = Keep(shares, subscribers.Keys);
+        var owners = KeepCurrentPartitions(shares, subscribers.Keys);
         var hasEqualSubscriptions = subscribers.Values.All(topic => topic.Count == shares.Count);
         if (hasEqualSubscriptions)
         {
-            Trim(shares, subscribers.Keys.Sum(topic => topic.Length), owners);
+            RevokeExcessPartitions(shares, subscribers.Keys.Sum(topic => topic.Length), owners);
         }
 
         foreach (var (topic, eligible) in subscribers)
@@ -33,7 +33,7 @@ internal sealed class UniformAssignor : IPartitionAssignor
 
         if (!hasEqualSubscriptions)
         {
-            Balance(subscribers, owners);
+            BalancePartitions(subscribers, owners);
         }
 
         return shares.ToDictionary(share => share.Member.Id, share => PartitionSet.Of(share.Partitions), StringComparer.Ordinal);
@@ -59,7 +59,7 @@ internal sealed class UniformAssignor : IPartitionAssignor
     }
 
     /// <summary>Lets each member keep its current partitions of the topics that it still subscribes to.</summary>
-    private static Dictionary<PartitionId, Share> Keep(List<Share> shares, IEnumerable<(Guid Id, int Length)> topics)
+    private static Dictionary<PartitionId, Share> KeepCurrentPartitions(List<Share> shares, IEnumerable<(Guid Id, int Length)> topics)
     {
         var partitionCounts = topics.ToDictionary(topic => topic.Id, topic => topic.Length);
         var owners = new Dictionary<PartitionId, Share>(partitionCounts.Values.Sum());
@@ -81,7 +81,7 @@ internal sealed class UniformAssignor : IPartitionAssignor
     /// <summary>
     /// Takes partitions away from members that have more than an equal part. Only for groups whose members all subscribe to the same topics.
     /// </summary>
-    private static void Trim(List<Share> shares, int partitionCount, Dictionary<PartitionId, Share> owners)
+    private static void RevokeExcessPartitions(List<Share> shares, int partitionCount, Dictionary<PartitionId, Share> owners)
     {
         var (minQuota, extraPartitions) = Math.DivRem(partitionCount, shares.Count);
         foreach (var share in shares.OrderByDescending(share => share.Partitions.Count))
@@ -101,7 +101,7 @@ internal sealed class UniformAssignor : IPartitionAssignor
     }
 
     /// <summary>Moves each partition to a subscriber that has at least two partitions fewer than its owner, until no such move is left.</summary>
-    private static void Balance(Dictionary<(Guid Id, int Length), List<Share>> subscribers, Dictionary<PartitionId, Share> owners)
+    private static void BalancePartitions(Dictionary<(Guid Id, int Length), List<Share>> subscribers, Dictionary<PartitionId, Share> owners)
     {
         var hasMoved = true;
         for (var pass = 0; hasMoved && pass < MaxPasses; pass++)

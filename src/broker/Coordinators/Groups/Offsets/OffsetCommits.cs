@@ -9,7 +9,7 @@ namespace Milena.Coordinators.Groups.Offsets;
 internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
 {
     /// <summary>From this version on clients know that a group may be unknown (KIP-848).</summary>
-    private const short CommitKnowsGroupIdNotFound = 9;
+    private const short FirstVersionWithGroupIdNotFound = 9;
 
     private const long NoRetentionTime = -1;
 
@@ -17,8 +17,8 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
     {
         groups.TryGet(request.GroupId, out var group);
         var producer = envelope.Producer;
-        var error = producer is null ? Check(group, request, envelope.ApiVersion) : Check(group, request, producer.Value);
-        if (error == ErrorCode.None && MaxBytesOf(request, step) > settings.MaxBatchBytes)
+        var error = producer is null ? ValidateCommit(group, request, envelope.ApiVersion) : ValidateTransactionalCommit(group, request, producer.Value);
+        if (error == ErrorCode.None && EstimateBatchBytes(request, step) > settings.MaxBatchBytes)
         {
             error = ErrorCode.InvalidCommitOffsetSize;
         }
@@ -38,7 +38,7 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
                 var partitionError = error;
                 if (error == ErrorCode.None)
                 {
-                    partitionError = Commit(ref group, request, producer, topic, partition, step);
+                    partitionError = CommitOffset(ref group, request, producer, topic, partition, step);
                 }
 
                 topicResponse.Partitions.Add(new OffsetCommitResponse.OffsetCommitResponsePartition
@@ -71,14 +71,14 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
         {
             foreach (var topic in request.Topics)
             {
-                response.Topics.Add(Delete(group, topic, step));
+                response.Topics.Add(DeleteTopicOffsets(group, topic, step));
             }
         }
 
         step.Effects.Reply(envelope.ReplyTo, response);
     }
 
-    private static ErrorCode Check(Group? group, OffsetCommitRequest request, short version)
+    private static ErrorCode ValidateCommit(Group? group, OffsetCommitRequest request, short version)
     {
         if (group is not null)
         {
@@ -96,10 +96,10 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
             return ErrorCode.None;
         }
 
-        return version >= CommitKnowsGroupIdNotFound ? ErrorCode.GroupIdNotFound : ErrorCode.IllegalGeneration;
+        return version >= FirstVersionWithGroupIdNotFound ? ErrorCode.GroupIdNotFound : ErrorCode.IllegalGeneration;
     }
 
-    private ErrorCode Check(Group? group, OffsetCommitRequest request, TransactionalProducer producer)
+    private ErrorCode ValidateTransactionalCommit(Group? group, OffsetCommitRequest request, TransactionalProducer producer)
     {
         if (Names.IsTooLong(request.GroupId))
         {
@@ -119,10 +119,10 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
             }
         }
 
-        return groups.InTransactions.Check(producer);
+        return groups.InTransactions.CheckProducerEpoch(producer);
     }
 
-    private ErrorCode Commit(
+    private ErrorCode CommitOffset(
         ref Group? group,
         OffsetCommitRequest request,
         TransactionalProducer? producer,
@@ -138,7 +138,7 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
         var sourceOffset = -1L;
         var isMirrored = step.Cluster.Mirrors.Find(topic.TopicId) is not null;
         if (isMirrored
-            && OffsetCopyHandler.Find(group, topic.Name, topic.TopicId, partition.PartitionIndex) is { } former)
+            && OffsetCopyHandler.FindOffset(group, topic.Name, topic.TopicId, partition.PartitionIndex) is { } former)
         {
             sourceOffset = former.SourceOffset;
         }
@@ -148,7 +148,7 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
             Math.Max(partition.CommittedLeaderEpoch, -1),
             partition.CommittedMetadata ?? "",
             step.WallTimeMs,
-            ExpiryOf(request.RetentionTimeMs, step.WallTimeMs),
+            GetExpireTimestampMs(request.RetentionTimeMs, step.WallTimeMs),
             topic.TopicId)
         {
             SourceOffset = sourceOffset,
@@ -161,7 +161,7 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
             return ErrorCode.None;
         }
 
-        group ??= groups.ForOffsets(request.GroupId);
+        group ??= groups.GetOrCreateForOffsets(request.GroupId);
 
         groups.InTransactions.Supersede(group.Id, topic.Name, partition.PartitionIndex);
         group.Offsets.Set(topic.Name, partition.PartitionIndex, committed);
@@ -169,7 +169,7 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
         return ErrorCode.None;
     }
 
-    private static long? ExpiryOf(long retentionTimeMs, long nowMs)
+    private static long? GetExpireTimestampMs(long retentionTimeMs, long nowMs)
     {
         if (retentionTimeMs == NoRetentionTime)
         {
@@ -180,7 +180,7 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
         return (long)Int128.Clamp((Int128)nowMs + retentionTimeMs, 0, long.MaxValue);
     }
 
-    private static long MaxBytesOf(OffsetCommitRequest request, in Step step)
+    private static long EstimateBatchBytes(OffsetCommitRequest request, in Step step)
     {
         var bytes = 0L;
         foreach (var topic in request.Topics)
@@ -195,7 +195,7 @@ internal sealed class OffsetCommits(GroupSettings settings, GroupTable groups)
         return bytes;
     }
 
-    private OffsetDeleteResponse.OffsetDeleteResponseTopic Delete(
+    private OffsetDeleteResponse.OffsetDeleteResponseTopic DeleteTopicOffsets(
         Group group, OffsetDeleteRequest.OffsetDeleteRequestTopic topic, in Step step)
     {
         var isSubscribed = group.IsSubscribedTo(topic.Name);

@@ -13,10 +13,10 @@ namespace Milena.Coordinators.Groups.Offsets;
 /// </remarks>
 internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable groups)
 {
-    private const long None = -1;
+    private const long NoOffset = -1;
 
     /// <summary>The offset of a partition, unless it was committed for an earlier topic of the same name.</summary>
-    public static CommittedOffset? Find(Group? group, string topic, Guid topicId, int partition)
+    public static CommittedOffset? FindOffset(Group? group, string topic, Guid topicId, int partition)
     {
         if (group is null || !group.Offsets.TryGet(topic, partition, out var committed))
         {
@@ -34,7 +34,7 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
         foreach (var groupRequest in request.Groups)
         {
             groups.TryGet(groupRequest.GroupId, out var group);
-            var result = new CopyGroupOffsetsResponse.CopiedGroup { GroupId = groupRequest.GroupId, ErrorCode = Check(group, groupRequest) };
+            var result = new CopyGroupOffsetsResponse.CopiedGroup { GroupId = groupRequest.GroupId, ErrorCode = ValidateChanges(group, groupRequest) };
             response.Groups.Add(result);
             if (result.ErrorCode != ErrorCode.None)
             {
@@ -43,19 +43,19 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
 
             foreach (var change in groupRequest.Changes)
             {
-                if (!TryApply(ref group, groupRequest, change, ref remainingBytes, step))
+                if (!TryApplyChange(ref group, groupRequest, change, ref remainingBytes, step))
                 {
                     result.Skipped++;
                 }
             }
 
-            Describe(group, result, step);
+            DescribeMirroredOffsets(group, result, step);
         }
 
         step.Effects.Reply(envelope.ReplyTo, response);
     }
 
-    private static ErrorCode Check(Group? group, CopyGroupOffsetsRequest.GroupChanges groupRequest)
+    private static ErrorCode ValidateChanges(Group? group, CopyGroupOffsetsRequest.GroupChanges groupRequest)
     {
         if (groupRequest.GroupId.Length == 0 || Names.IsTooLong(groupRequest.GroupId))
         {
@@ -76,7 +76,7 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
         return ErrorCode.None;
     }
 
-    private static void Describe(Group? group, CopyGroupOffsetsResponse.CopiedGroup response, in Step step)
+    private static void DescribeMirroredOffsets(Group? group, CopyGroupOffsetsResponse.CopiedGroup response, in Step step)
     {
         if (group is null)
         {
@@ -93,7 +93,7 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
             }
 
             var isRead = response.HasMembers && group.IsSubscribedTo(name);
-            response.Offsets.AddRange(partitions.Where(partition => Find(group, name, topic.Id, partition.Key) is not null)
+            response.Offsets.AddRange(partitions.Where(partition => FindOffset(group, name, topic.Id, partition.Key) is not null)
                 .Select(partition => new CopyGroupOffsetsResponse.PartitionOffset
                 {
                     Topic = name,
@@ -107,7 +107,7 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
         }
     }
 
-    private bool TryApply(
+    private bool TryApplyChange(
         ref Group? group, CopyGroupOffsetsRequest.GroupChanges groupRequest, CopyGroupOffsetsRequest.OffsetChange change, ref long remainingBytes, in Step step)
     {
         if (step.Cluster.FindTopic(change.TopicId) is not { } topic || topic.Find(change.PartitionIndex) is null)
@@ -126,7 +126,7 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
             return false;
         }
 
-        var former = Find(group, topic.Name, topic.Id, change.PartitionIndex);
+        var former = FindOffset(group, topic.Name, topic.Id, change.PartitionIndex);
         if (!IsExpectedState(former, change))
         {
             return false;
@@ -139,17 +139,17 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
             return false;
         }
 
-        group ??= groups.ForOffsets(groupRequest.GroupId);
+        group ??= groups.GetOrCreateForOffsets(groupRequest.GroupId);
         group.Offsets.Set(topic.Name, change.PartitionIndex, next);
         step.Effects.Append(OffsetRecords.OfOffset(group.Id, topic.Name, change.PartitionIndex, next));
         return true;
     }
 
-    private static bool KeepsOffset(CopyGroupOffsetsRequest.OffsetChange change) => change.Offset == None;
+    private static bool KeepsOffset(CopyGroupOffsetsRequest.OffsetChange change) => change.Offset == NoOffset;
 
     private static bool IsExpectedState(CommittedOffset? stored, CopyGroupOffsetsRequest.OffsetChange change)
     {
-        var sourceOffset = stored?.SourceOffset ?? None;
+        var sourceOffset = stored?.SourceOffset ?? NoOffset;
         if (sourceOffset != change.FormerSourceOffset)
         {
             return false;
@@ -160,7 +160,7 @@ internal sealed class OffsetCopyHandler(GroupSettings settings, GroupTable group
             return stored is not null;
         }
 
-        var offset = stored?.Offset ?? None;
+        var offset = stored?.Offset ?? NoOffset;
         var isCopied = stored?.IsCopied ?? false;
         return offset == change.FormerOffset && isCopied == change.WasCopied;
     }

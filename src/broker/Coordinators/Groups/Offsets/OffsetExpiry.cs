@@ -16,7 +16,7 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
     private static readonly TimerName ExpiryTimer = new(TimerKinds.Expiry, "");
     private static readonly TimerName PurgeTimer = new(TimerKinds.Purge, "");
 
-    private readonly List<DeletedTopic> _deleted = [];
+    private readonly List<DeletedTopic> _deletedTopics = [];
 
     public void Loaded(in Step step) => step.Effects.SetTimer(ExpiryTimer, settings.OffsetsRetentionCheckInterval);
 
@@ -26,7 +26,7 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
         var budget = MaxTombstonesPerStep;
         foreach (var group in groups.All.ToArray())
         {
-            Expire(group, ref budget, step);
+            ExpireOffsetsAndGroup(group, ref budget, step);
             if (budget <= 0)
             {
                 step.Effects.SetTimer(ExpiryTimer, TimeSpan.Zero);
@@ -38,11 +38,11 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
     }
 
     /// <returns>How many offsets were removed in this step.</returns>
-    public int Purge(IReadOnlyCollection<DeletedTopic> topics, in Step step)
+    public int PurgeDeletedTopics(IReadOnlyCollection<DeletedTopic> topics, in Step step)
     {
-        _deleted.AddRange(topics);
+        _deletedTopics.AddRange(topics);
         var budget = MaxTombstonesPerStep;
-        PurgePending(ref budget, step);
+        PurgeTransactionalOffsets(ref budget, step);
         foreach (var group in groups.All)
         {
             if (budget <= 0)
@@ -50,9 +50,9 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
                 break;
             }
 
-            foreach (var topic in _deleted)
+            foreach (var topic in _deletedTopics)
             {
-                Purge(group, topic, ref budget, step);
+                PurgeTopicOffsets(group, topic, ref budget, step);
             }
         }
 
@@ -62,28 +62,28 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
         }
         else
         {
-            _deleted.Clear();
+            _deletedTopics.Clear();
         }
 
         return MaxTombstonesPerStep - budget;
     }
 
-    private static bool IsOf(in DeletedTopic topic, in CommittedOffset committed) =>
+    private static bool MatchesTopicId(in DeletedTopic topic, in CommittedOffset committed) =>
         topic.TopicId == Guid.Empty || committed.TopicId == Guid.Empty || committed.TopicId == topic.TopicId;
 
     /// <summary>Offsets of open transactions: at their commit they would count for a new topic of the same name.</summary>
-    private void PurgePending(ref int budget, in Step step)
+    private void PurgeTransactionalOffsets(ref int budget, in Step step)
     {
-        foreach (var (groupId, name, partition, pending) in groups.InTransactions.Latest())
+        foreach (var (groupId, name, partition, pending) in groups.InTransactions.GetLatestOffsets())
         {
-            if (budget > 0 && _deleted.Exists(topic => topic.Name == name && IsOf(topic, pending)))
+            if (budget > 0 && _deletedTopics.Exists(topic => topic.Name == name && MatchesTopicId(topic, pending)))
             {
-                Remove(groupId, name, partition, ref budget, step);
+                DeleteOffset(groupId, name, partition, ref budget, step);
             }
         }
     }
 
-    private void Purge(Group group, in DeletedTopic topic, ref int budget, in Step step)
+    private void PurgeTopicOffsets(Group group, in DeletedTopic topic, ref int budget, in Step step)
     {
         if (!group.Offsets.TryGetTopic(topic.Name, out var partitions))
         {
@@ -95,14 +95,14 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
             // An offset that is still pending belongs to a new topic with this name, and a tombstone would discard it.
             // OffsetFetch recognizes the old offset by its topic id.
             var mayStay = committed.TopicId != Guid.Empty && groups.InTransactions.Has(group.Id, topic.Name, partition);
-            if (budget > 0 && IsOf(topic, committed) && !mayStay)
+            if (budget > 0 && MatchesTopicId(topic, committed) && !mayStay)
             {
-                Remove(group.Id, topic.Name, partition, ref budget, step);
+                DeleteOffset(group.Id, topic.Name, partition, ref budget, step);
             }
         }
     }
 
-    private void Remove(string groupId, string topic, int partition, ref int budget, in Step step)
+    private void DeleteOffset(string groupId, string topic, int partition, ref int budget, in Step step)
     {
         if (groups.TryGet(groupId, out var group))
         {
@@ -114,7 +114,7 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
         budget--;
     }
 
-    private void Expire(Group group, ref int budget, in Step step)
+    private void ExpireOffsetsAndGroup(Group group, ref int budget, in Step step)
     {
         if (groups.InTransactions.HasAny(group.Id))
         {
@@ -129,7 +129,7 @@ internal sealed class OffsetExpiry(GroupSettings settings, GroupTable groups)
                 {
                     if (budget > 0 && !group.IsSubscribedTo(topic) && IsExpired(group, committed, step.WallTimeMs))
                     {
-                        Remove(group.Id, topic, partition, ref budget, step);
+                        DeleteOffset(group.Id, topic, partition, ref budget, step);
                     }
                 }
             }

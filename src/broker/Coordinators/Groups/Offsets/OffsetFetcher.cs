@@ -37,7 +37,7 @@ internal sealed class OffsetFetcher(GroupTable groups)
             var groupResponse = new OffsetFetchResponse.OffsetFetchResponseGroup
             {
                 GroupId = groupRequest.GroupId,
-                Topics = groupRequest.Topics is null ? AllOf(group) : groupRequest.Topics.ConvertAll(topic => TopicOf(group, topic)),
+                Topics = groupRequest.Topics is null ? FetchAllOffsets(group) : groupRequest.Topics.ConvertAll(topic => FetchTopicOffsets(group, topic)),
             };
             if (request.RequireStable && groups.InTransactions.HasAny(groupRequest.GroupId))
             {
@@ -59,7 +59,7 @@ internal sealed class OffsetFetcher(GroupTable groups)
                 var partition = topic.Partitions[index].PartitionIndex;
                 if (groups.InTransactions.Has(groupResponse.GroupId, topic.Name, partition))
                 {
-                    topic.Partitions[index] = Missing(partition, ErrorCode.UnstableOffsetCommit);
+                    topic.Partitions[index] = CreateNoOffsetResult(partition, ErrorCode.UnstableOffsetCommit);
                 }
             }
         }
@@ -69,7 +69,7 @@ internal sealed class OffsetFetcher(GroupTable groups)
     /// All offsets of a group. A topic name appears once for each topic id that was committed under it; the caller knows which of these topics still
     /// exists.
     /// </summary>
-    private static List<OffsetFetchResponse.OffsetFetchResponseTopics> AllOf(Group? group)
+    private static List<OffsetFetchResponse.OffsetFetchResponseTopics> FetchAllOffsets(Group? group)
     {
         var topics = new List<OffsetFetchResponse.OffsetFetchResponseTopics>();
         if (group is null)
@@ -83,14 +83,14 @@ internal sealed class OffsetFetcher(GroupTable groups)
             {
                 Name = name,
                 TopicId = topic.Key,
-                Partitions = [.. topic.Select(partition => Found(partition.Key, partition.Value))],
+                Partitions = [.. topic.Select(partition => CreateOffsetResult(partition.Key, partition.Value))],
             }));
         }
 
         return topics;
     }
 
-    private static OffsetFetchResponse.OffsetFetchResponseTopics TopicOf(Group? group, OffsetFetchRequest.OffsetFetchRequestTopics topic) => new()
+    private static OffsetFetchResponse.OffsetFetchResponseTopics FetchTopicOffsets(Group? group, OffsetFetchRequest.OffsetFetchRequestTopics topic) => new()
     {
         Name = topic.Name,
         TopicId = topic.TopicId,
@@ -102,19 +102,19 @@ internal sealed class OffsetFetcher(GroupTable groups)
     {
         if (group is not null
             && group.Offsets.TryGet(topic.Name, partition, out var committed)
-            && IsOf(committed, topic.TopicId))
+            && MatchesTopicId(committed, topic.TopicId))
         {
-            return Found(partition, committed);
+            return CreateOffsetResult(partition, committed);
         }
 
-        return Missing(partition);
+        return CreateNoOffsetResult(partition);
     }
 
     /// <summary>An offset of a deleted topic does not apply to a new topic with the same name.</summary>
-    private static bool IsOf(in CommittedOffset committed, Guid topicId) =>
+    private static bool MatchesTopicId(in CommittedOffset committed, Guid topicId) =>
         committed.TopicId == Guid.Empty || topicId == Guid.Empty || committed.TopicId == topicId;
 
-    private static OffsetFetchResponse.OffsetFetchResponsePartitions Found(int partition, in CommittedOffset committed) => new()
+    private static OffsetFetchResponse.OffsetFetchResponsePartitions CreateOffsetResult(int partition, in CommittedOffset committed) => new()
     {
         PartitionIndex = partition,
         CommittedOffset = committed.Offset,
@@ -122,7 +122,7 @@ internal sealed class OffsetFetcher(GroupTable groups)
         Metadata = committed.Metadata,
     };
 
-    private static OffsetFetchResponse.OffsetFetchResponsePartitions Missing(int partition, ErrorCode error = ErrorCode.None) => new()
+    private static OffsetFetchResponse.OffsetFetchResponsePartitions CreateNoOffsetResult(int partition, ErrorCode error = ErrorCode.None) => new()
     {
         PartitionIndex = partition,
         CommittedOffset = NoOffset,

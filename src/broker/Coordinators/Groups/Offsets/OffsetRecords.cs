@@ -19,7 +19,7 @@ internal static class OffsetRecords
     private const short ExpiringValueVersion = 1;
 
     public static CoordinatorRecord OfOffset(string groupId, string topic, int partition, in CommittedOffset committed) => new(
-        OffsetKey(groupId, topic, partition),
+        CreateOffsetKey(groupId, topic, partition),
         new OffsetCommitValue
         {
             Offset = committed.Offset,
@@ -34,7 +34,7 @@ internal static class OffsetRecords
         committed.ExpireTimestampMs is null ? ValueVersion : ExpiringValueVersion);
 
     public static CoordinatorRecord OffsetTombstone(string groupId, string topic, int partition) =>
-        new(OffsetKey(groupId, topic, partition), Value: null);
+        new(CreateOffsetKey(groupId, topic, partition), Value: null);
 
     /// <summary>What a replay of the record gives: the version that carries an expiry drops the fields of later versions.</summary>
     public static CommittedOffset AsStored(in CommittedOffset committed)
@@ -68,6 +68,6 @@ internal static class OffsetRecords
         IsCopied = value.IsCopied,
     };
 
-    private static OffsetCommitKey OffsetKey(string groupId, string topic, int partition) =>
+    private static OffsetCommitKey CreateOffsetKey(string groupId, string topic, int partition) =>
         new() { Group = groupId, Topic = topic, Partition = partition };
 }

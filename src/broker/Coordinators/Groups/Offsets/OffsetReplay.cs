@@ -8,7 +8,7 @@ namespace Milena.Coordinators.Groups.Offsets;
 internal sealed class OffsetReplay(GroupTable groups)
 {
     /// <summary>Replays an offset that takes effect only when the producer's transaction commits.</summary>
-    public bool ReplayInTransaction(TransactionalProducer producer, ReadOnlyMemory<byte> keyBody, byte[]? value)
+    public bool TryReplayInTransaction(TransactionalProducer producer, ReadOnlyMemory<byte> keyBody, byte[]? value)
     {
         if (!TryReadOffset(keyBody, value, out var key, out var committed) || committed is null)
         {
@@ -21,9 +21,9 @@ internal sealed class OffsetReplay(GroupTable groups)
 
     /// <summary>An offset that was written in a transaction counts from now on.</summary>
     public void Commit(string groupId, string topic, int partition, CommittedOffset committed) =>
-        groups.ForOffsets(groupId).Offsets.Set(topic, partition, committed);
+        groups.GetOrCreateForOffsets(groupId).Offsets.Set(topic, partition, committed);
 
-    public bool Replay(ReadOnlyMemory<byte> keyBody, byte[]? value)
+    public bool TryReplay(ReadOnlyMemory<byte> keyBody, byte[]? value)
     {
         if (!TryReadOffset(keyBody, value, out var key, out var committed))
         {

@@ -13,7 +13,7 @@ internal sealed class TransactionalOffsets
     private const long EpochLifetimeMs = 86_400_000;
 
     /// <summary>From this transaction protocol version on, a marker has a later epoch than its transaction (KIP-890).</summary>
-    private const short LaterMarkers = 2;
+    private const short FirstVersionWithEpochBump = 2;
 
     private readonly record struct Key(string Topic, int Partition);
 
@@ -21,29 +21,29 @@ internal sealed class TransactionalOffsets
     private readonly record struct Producer(short Epoch, int CoordinatorEpoch, long LastMs);
 
     /// <summary>The pending offsets by group and partition, in the order in which they were written.</summary>
-    private readonly Dictionary<string, Dictionary<Key, List<(long ProducerId, CommittedOffset Offset)>>> _groups = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, Dictionary<Key, List<(long ProducerId, CommittedOffset Offset)>>> _pendingByGroup = new(StringComparer.Ordinal);
 
     /// <summary>The keys of the pending offsets by producer, so that the end of a transaction finds them.</summary>
-    private readonly Dictionary<long, HashSet<(string Group, Key Key)>> _open = [];
+    private readonly Dictionary<long, HashSet<(string Group, Key Key)>> _pendingKeysByProducer = [];
     private readonly Dictionary<long, Producer> _producers = [];
 
     /// <summary>Whether a transaction is open that has committed offsets of the group.</summary>
-    public bool HasAny(string groupId) => _groups.ContainsKey(groupId);
+    public bool HasAny(string groupId) => _pendingByGroup.ContainsKey(groupId);
 
     /// <summary>Whether a transaction is open that has committed an offset for the partition: which offset holds is not certain yet.</summary>
     public bool Has(string groupId, string topic, int partition) =>
-        _groups.TryGetValue(groupId, out var keys) && keys.ContainsKey(new(topic, partition));
+        _pendingByGroup.TryGetValue(groupId, out var keys) && keys.ContainsKey(new(topic, partition));
 
     /// <summary>The partitions for which open transactions have committed offsets of the group.</summary>
-    public IReadOnlyList<(string Topic, int Partition)> Of(string groupId) =>
-        _groups.TryGetValue(groupId, out var keys) ? [.. keys.Keys.Select(key => (key.Topic, key.Partition))] : [];
+    public IReadOnlyList<(string Topic, int Partition)> GetPendingPartitions(string groupId) =>
+        _pendingByGroup.TryGetValue(groupId, out var keys) ? [.. keys.Keys.Select(key => (key.Topic, key.Partition))] : [];
 
     /// <summary>For each group and partition, the offset that an open transaction has committed last. The group may not exist yet.</summary>
-    public List<(string Group, string Topic, int Partition, CommittedOffset Offset)> Latest() =>
-        [.. _groups.SelectMany(group => group.Value.Select(pair => (group.Key, pair.Key.Topic, pair.Key.Partition, pair.Value[^1].Offset)))];
+    public List<(string Group, string Topic, int Partition, CommittedOffset Offset)> GetLatestOffsets() =>
+        [.. _pendingByGroup.SelectMany(group => group.Value.Select(pair => (group.Key, pair.Key.Topic, pair.Key.Partition, pair.Value[^1].Offset)))];
 
     /// <summary>Whether a producer may write: the log would refuse what comes from an earlier epoch.</summary>
-    public ErrorCode Check(TransactionalProducer producer)
+    public ErrorCode CheckProducerEpoch(TransactionalProducer producer)
     {
         var isFenced = _producers.TryGetValue(producer.Id, out var known) && producer.Epoch < known.Epoch;
         return isFenced ? ErrorCode.InvalidProducerEpoch : ErrorCode.None;
@@ -63,7 +63,7 @@ internal sealed class TransactionalOffsets
             return ErrorCode.InvalidProducerEpoch;
         }
 
-        if (version >= LaterMarkers && producer.Epoch == known.Epoch && _open.ContainsKey(producer.Id))
+        if (version >= FirstVersionWithEpochBump && producer.Epoch == known.Epoch && _pendingKeysByProducer.ContainsKey(producer.Id))
         {
             // The open transaction is already the next one, so this marker is a late duplicate.
             return ErrorCode.InvalidProducerEpoch;
@@ -74,12 +74,12 @@ internal sealed class TransactionalOffsets
 
     public void Set(TransactionalProducer producer, string groupId, string topic, int partition, in CommittedOffset offset)
     {
-        Track(producer, null, offset.CommitTimestampMs);
+        UpdateProducer(producer, null, offset.CommitTimestampMs);
         var key = new Key(topic, partition);
-        if (!_groups.TryGetValue(groupId, out var keys))
+        if (!_pendingByGroup.TryGetValue(groupId, out var keys))
         {
             keys = [];
-            _groups.Add(groupId, keys);
+            _pendingByGroup.Add(groupId, keys);
         }
 
         if (!keys.TryGetValue(key, out var pendingOffsets))
@@ -90,10 +90,10 @@ internal sealed class TransactionalOffsets
 
         pendingOffsets.RemoveAll(entry => entry.ProducerId == producer.Id);
         pendingOffsets.Add((producer.Id, offset));
-        if (!_open.TryGetValue(producer.Id, out var producerKeys))
+        if (!_pendingKeysByProducer.TryGetValue(producer.Id, out var producerKeys))
         {
             producerKeys = [];
-            _open.Add(producer.Id, producerKeys);
+            _pendingKeysByProducer.Add(producer.Id, producerKeys);
         }
 
         producerKeys.Add((groupId, key));
@@ -103,9 +103,9 @@ internal sealed class TransactionalOffsets
     public void Supersede(string groupId, string topic, int partition)
     {
         var key = new Key(topic, partition);
-        if (_groups.TryGetValue(groupId, out var keys) && keys.TryGetValue(key, out var pendingOffsets))
+        if (_pendingByGroup.TryGetValue(groupId, out var keys) && keys.TryGetValue(key, out var pendingOffsets))
         {
-            RemoveFirst(groupId, keys, key, pendingOffsets, pendingOffsets.Count);
+            RemoveOldestOffsets(groupId, keys, key, pendingOffsets, pendingOffsets.Count);
         }
     }
 
@@ -113,25 +113,25 @@ internal sealed class TransactionalOffsets
     /// <param name="commit">Receives each offset that now takes effect; null if the transaction was aborted.</param>
     public void End(TransactionalProducer producer, int coordinatorEpoch, long nowMs, Action<string, string, int, CommittedOffset>? commit)
     {
-        Track(producer, coordinatorEpoch, nowMs);
-        if (!_open.TryGetValue(producer.Id, out var producerKeys))
+        UpdateProducer(producer, coordinatorEpoch, nowMs);
+        if (!_pendingKeysByProducer.TryGetValue(producer.Id, out var producerKeys))
         {
             return;
         }
 
         foreach (var (groupId, key) in producerKeys.ToArray())
         {
-            var keys = _groups[groupId];
+            var keys = _pendingByGroup[groupId];
             var pendingOffsets = keys[key];
             var index = pendingOffsets.FindIndex(entry => entry.ProducerId == producer.Id);
             if (commit is null)
             {
-                Remove(groupId, keys, key, pendingOffsets, index);
+                RemovePendingOffset(groupId, keys, key, pendingOffsets, index);
                 continue;
             }
 
             commit(groupId, key.Topic, key.Partition, pendingOffsets[index].Offset);
-            RemoveFirst(groupId, keys, key, pendingOffsets, index + 1);
+            RemoveOldestOffsets(groupId, keys, key, pendingOffsets, index + 1);
         }
     }
 
@@ -140,20 +140,20 @@ internal sealed class TransactionalOffsets
     {
         foreach (var (id, producer) in _producers.ToArray())
         {
-            if (nowMs - producer.LastMs >= EpochLifetimeMs && !_open.ContainsKey(id))
+            if (nowMs - producer.LastMs >= EpochLifetimeMs && !_pendingKeysByProducer.ContainsKey(id))
             {
                 _producers.Remove(id);
             }
         }
     }
 
-    private void Track(TransactionalProducer producer, int? coordinatorEpoch, long nowMs)
+    private void UpdateProducer(TransactionalProducer producer, int? coordinatorEpoch, long nowMs)
     {
         var known = _producers.GetValueOrDefault(producer.Id, new Producer(-1, -1, nowMs));
         _producers[producer.Id] = new Producer(producer.Epoch, coordinatorEpoch ?? known.CoordinatorEpoch, nowMs);
     }
 
-    private void RemoveFirst(
+    private void RemoveOldestOffsets(
         string groupId,
         Dictionary<Key, List<(long ProducerId, CommittedOffset Offset)>> keys,
         in Key key,
@@ -162,11 +162,11 @@ internal sealed class TransactionalOffsets
     {
         for (; count > 0; count--)
         {
-            Remove(groupId, keys, key, pendingOffsets, 0);
+            RemovePendingOffset(groupId, keys, key, pendingOffsets, 0);
         }
     }
 
-    private void Remove(
+    private void RemovePendingOffset(
         string groupId,
         Dictionary<Key, List<(long ProducerId, CommittedOffset Offset)>> keys,
         in Key key,
@@ -175,11 +175,11 @@ internal sealed class TransactionalOffsets
     {
         var producerId = pendingOffsets[index].ProducerId;
         pendingOffsets.RemoveAt(index);
-        var producerKeys = _open[producerId];
+        var producerKeys = _pendingKeysByProducer[producerId];
         producerKeys.Remove((groupId, key));
         if (producerKeys.Count == 0)
         {
-            _open.Remove(producerId);
+            _pendingKeysByProducer.Remove(producerId);
         }
 
         if (pendingOffsets.Count > 0)
@@ -190,7 +190,7 @@ internal sealed class TransactionalOffsets
         var wasRemoved = keys.Remove(key);
         if (wasRemoved && keys.Count == 0)
         {
-            _groups.Remove(groupId);
+            _pendingByGroup.Remove(groupId);
         }
     }
 }

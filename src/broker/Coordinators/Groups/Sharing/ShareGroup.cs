@@ -9,12 +9,12 @@ internal sealed record ShareMember(
     string Id, string ClientId, string ClientHost, string? Rack, IReadOnlyList<string> Topics, int Epoch, int PreviousEpoch, PartitionSet Share)
     : AssignedMember(Id, ClientId, ClientHost, Rack, Topics, Epoch, PreviousEpoch, Share)
 {
-    public static ShareMember Unknown(string id) =>
+    public static ShareMember CreatePlaceholder(string id) =>
         new(id, ClientId: "", ClientHost: "", Rack: null, Topics: [], Epoch: 0, PreviousEpoch: 0, PartitionSet.Empty);
 
     /// <summary>True if both members have the same metadata and subscription.</summary>
     public bool HasSameMetadata(ShareMember other) =>
-        ClientId == other.ClientId && ClientHost == other.ClientHost && Rack == other.Rack && HasTopicsOf(other);
+        ClientId == other.ClientId && ClientHost == other.ClientHost && Rack == other.Rack && HasSameTopics(other);
 }
 
 /// <summary>A share group (KIP-932): several members may have one partition, and each record of it goes to one of them.</summary>
@@ -71,7 +71,7 @@ internal sealed class ShareGroup : AssignedGroup<ShareMember>
         if (!_work.IsBusy(Id) && Initialized.Count + Initializing.Count > 0)
         {
             var call = DeleteStates(Initialized.Union(Initializing), step);
-            _work.Begin(call, step);
+            _work.StartCall(call, step);
         }
 
         return !_work.IsBusy(Id);
@@ -89,7 +89,7 @@ internal sealed class ShareGroup : AssignedGroup<ShareMember>
 
     public override void Remove(in Step step) => ShareGroupRecords.Delete(this, step.Effects);
 
-    public override GroupSnapshot Snapshot() => SnapshotWith(
-        member => $"{member with { Topics = [] }} topics={string.Join(',', member.Topics)} target={TargetOf(member.Id)}",
+    public override GroupSnapshot Snapshot() => CreateSnapshot(
+        member => $"{member with { Topics = [] }} topics={string.Join(',', member.Topics)} target={GetTarget(member.Id)}",
         $"states of {Initialized}, being made {Initializing}, deleted {string.Join(',', Deleting)}");
 }

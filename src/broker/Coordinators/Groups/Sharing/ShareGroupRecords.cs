@@ -43,7 +43,7 @@ internal static class ShareGroupRecords
             SubscribedTopicNames = [.. member.Topics]
         });
 
-    public static CoordinatorRecord OfPosition(string groupId, ShareMember member) => new(
+    public static CoordinatorRecord OfCurrentAssignment(string groupId, ShareMember member) => new(
         new ShareGroupCurrentMemberAssignmentKey { GroupId = groupId, MemberId = member.Id },
         new ShareGroupCurrentMemberAssignmentValue
         {

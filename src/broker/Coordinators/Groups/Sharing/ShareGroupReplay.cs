@@ -10,7 +10,7 @@ internal sealed class ShareGroupReplay : GroupReplay<ShareGroup>
         : base(groups, id => new ShareGroup(id, work))
     {
         On<ShareGroupMetadataKey, ShareGroupMetadataValue>(ApplyEpoch);
-        On<ShareGroupCurrentMemberAssignmentKey, ShareGroupCurrentMemberAssignmentValue>(ApplyPosition);
+        On<ShareGroupCurrentMemberAssignmentKey, ShareGroupCurrentMemberAssignmentValue>(ApplyCurrentAssignment);
         On<ShareGroupMemberMetadataKey, ShareGroupMemberMetadataValue>(ApplyMember);
         On<ShareGroupStatePartitionMetadataKey, ShareGroupStatePartitionMetadataValue>(ApplyStates);
         On<ShareGroupTargetAssignmentMetadataKey, ShareGroupTargetAssignmentMetadataValue>(ApplyAssignmentEpoch);
@@ -59,7 +59,7 @@ internal sealed class ShareGroupReplay : GroupReplay<ShareGroup>
 
         if (!group.TryGetMember(key.MemberId, out var member))
         {
-            member = ShareMember.Unknown(key.MemberId);
+            member = ShareMember.CreatePlaceholder(key.MemberId);
         }
 
         group.Set(member with
@@ -71,7 +71,7 @@ internal sealed class ShareGroupReplay : GroupReplay<ShareGroup>
         });
     }
 
-    private static void ApplyPosition(ShareGroup group, ShareGroupCurrentMemberAssignmentKey key, ShareGroupCurrentMemberAssignmentValue? recorded)
+    private static void ApplyCurrentAssignment(ShareGroup group, ShareGroupCurrentMemberAssignmentKey key, ShareGroupCurrentMemberAssignmentValue? recorded)
     {
         if (!group.TryGetMember(key.MemberId, out var member))
         {
@@ -80,7 +80,7 @@ internal sealed class ShareGroupReplay : GroupReplay<ShareGroup>
                 return;
             }
 
-            member = ShareMember.Unknown(key.MemberId);
+            member = ShareMember.CreatePlaceholder(key.MemberId);
         }
 
         group.Set(member with

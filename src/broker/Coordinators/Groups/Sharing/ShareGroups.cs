@@ -54,7 +54,7 @@ internal sealed class ShareGroups : IGroupKind
 
     public bool TryFire(TimerName timer, in Step step) => _heartbeats.TryFire(timer, step);
 
-    public void Returned(ShareStateCall call, in Step step) => _offsets.Returned(call, step);
+    public void CompleteStateCall(ShareStateCall call, in Step step) => _offsets.CompleteStateCall(call, step);
 
     public void Unload(in Step step) => _work.Unload(step);
 }

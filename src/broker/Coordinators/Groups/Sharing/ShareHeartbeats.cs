@@ -52,9 +52,9 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
             return false;
         }
 
-        if (_sessions.IsOver(timer, step) && groups.TryGet(timer.Owner, out ShareGroup? group) && group.TryGetMember(timer.Member, out var member))
+        if (_sessions.TryExpire(timer, step) && groups.TryGet(timer.Owner, out ShareGroup? group) && group.TryGetMember(timer.Member, out var member))
         {
-            Remove(group, member, step);
+            RemoveMember(group, member, step);
         }
 
         return true;
@@ -66,20 +66,20 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         ShareGroupHeartbeatResponse response,
         in Step step)
     {
-        if (Check(request, envelope.ClientId) is { } message)
+        if (CheckFields(request, envelope.ClientId) is { } message)
         {
             return new GroupError(ErrorCode.InvalidRequest, message);
         }
 
         if (request.MemberEpoch == LeaveEpoch)
         {
-            return Leave(request, response, step);
+            return HandleLeave(request, response, step);
         }
 
-        return Heartbeat(envelope, request, response, step);
+        return HandleHeartbeat(envelope, request, response, step);
     }
 
-    private static string? Check(ShareGroupHeartbeatRequest request, string clientId)
+    private static string? CheckFields(ShareGroupHeartbeatRequest request, string clientId)
     {
         if (string.IsNullOrWhiteSpace(request.GroupId))
         {
@@ -113,20 +113,20 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         return hasOverlongName ? $"No name may have more than {Names.MaxBytes} bytes." : null;
     }
 
-    private GroupError? Leave(ShareGroupHeartbeatRequest request, ShareGroupHeartbeatResponse response, in Step step)
+    private GroupError? HandleLeave(ShareGroupHeartbeatRequest request, ShareGroupHeartbeatResponse response, in Step step)
     {
-        if (Find(request, out var group, out var member) is { } error)
+        if (FindMember(request, out var group, out var member) is { } error)
         {
             return error;
         }
 
         response.MemberId = member.Id;
         response.MemberEpoch = LeaveEpoch;
-        Remove(group, member, step);
+        RemoveMember(group, member, step);
         return null;
     }
 
-    private GroupError? Heartbeat(in CoordinatorRequest envelope, ShareGroupHeartbeatRequest request, ShareGroupHeartbeatResponse response,
+    private GroupError? HandleHeartbeat(in CoordinatorRequest envelope, ShareGroupHeartbeatRequest request, ShareGroupHeartbeatResponse response,
         in Step step)
     {
         if (AdmitOrFindMember(request, out var group, out var former) is { } error)
@@ -142,24 +142,24 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
             Topics = request.SubscribedTopicNames is { } names ? [.. names.Distinct().Order(StringComparer.Ordinal)] : former.Topics,
         };
         groups.Set(group);
-        Subscribe(group, member, step);
+        UpdateSubscription(group, member, step);
         InitializeStates(group, step);
-        if (member.Epoch == group.Epoch && !member.Share.Equals(UsableTargetOf(group, member)))
+        if (member.Epoch == group.Epoch && !member.Share.Equals(GetInitializedTarget(group, member)))
         {
             // Members confirm an assignment only by their epoch, so partitions whose states have just been created need a new one.
-            Refresh(group, isChanged: true, step);
+            BumpEpochIfChanged(group, isChanged: true, step);
         }
 
-        Assign(group, step);
+        UpdateTargetAssignment(group, step);
         if (group.MayAdvance(member, request.MemberEpoch, reportsOwned: false, step.Now))
         {
-            member = Advance(group, member, step);
+            member = ReconcileMember(group, member, step);
         }
 
         RenewSession(group, member, step);
         response.MemberId = member.Id;
         response.MemberEpoch = member.Epoch;
-        response.HeartbeatIntervalMs = (int)IntervalOf(envelope, group, member, step).TotalMilliseconds;
+        response.HeartbeatIntervalMs = (int)GetHeartbeatInterval(envelope, group, member, step).TotalMilliseconds;
         // A member that sends its subscription again, or its previous epoch, has missed a response.
         if (request.SubscribedTopicNames is not null || request.MemberEpoch != former.Epoch || !member.Share.Equals(former.Share))
         {
@@ -181,11 +181,11 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
     {
         if (request.MemberEpoch != JoinEpoch)
         {
-            return Find(request, out group, out member) ?? CheckEpoch(member, request.MemberEpoch);
+            return FindMember(request, out group, out member) ?? CheckEpoch(member, request.MemberEpoch);
         }
 
         member = null!;
-        if (Open(request.GroupId, out group!) is { } rejection)
+        if (FindOrCreateGroup(request.GroupId, out group!) is { } rejection)
         {
             return rejection;
         }
@@ -202,12 +202,12 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
                 $"The group is full: group.share.max.size allows {settings.MaxSize} members.");
         }
 
-        member = ShareMember.Unknown(request.MemberId);
+        member = ShareMember.CreatePlaceholder(request.MemberId);
         return null;
     }
 
     /// <summary>Finds or creates the share group to join. Refuses the id of a group of another kind.</summary>
-    private GroupError? Open(string groupId, out ShareGroup? group)
+    private GroupError? FindOrCreateGroup(string groupId, out ShareGroup? group)
     {
         if (groups.TryGet(groupId, out group))
         {
@@ -223,7 +223,7 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         return null;
     }
 
-    private GroupError? Find(ShareGroupHeartbeatRequest request, out ShareGroup group, out ShareMember member)
+    private GroupError? FindMember(ShareGroupHeartbeatRequest request, out ShareGroup group, out ShareMember member)
     {
         member = null!;
         if (!groups.TryGet(request.GroupId, out group!))
@@ -254,19 +254,19 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
             $"The member's epoch is {member.Epoch}, and not {epoch}. It has to release its partitions and join again with epoch 0.");
     }
 
-    private static void Subscribe(ShareGroup group, ShareMember member, in Step step)
+    private static void UpdateSubscription(ShareGroup group, ShareMember member, in Step step)
     {
-        var isChanged = !group.TryGetMember(member.Id, out var former) || !member.HasTopicsOf(former);
+        var isChanged = !group.TryGetMember(member.Id, out var former) || !member.HasSameTopics(former);
         if (former is null || !member.HasSameMetadata(former))
         {
             step.Effects.Append(ShareGroupRecords.OfMember(group.Id, member));
         }
 
         group.Set(member);
-        Refresh(group, isChanged, step);
+        BumpEpochIfChanged(group, isChanged, step);
     }
 
-    private static void Refresh(ShareGroup group, bool isChanged, in Step step)
+    private static void BumpEpochIfChanged(ShareGroup group, bool isChanged, in Step step)
     {
         if (group.HaveTopicsChanged(step.Cluster, isChanged, out var hash) || isChanged)
         {
@@ -295,14 +295,14 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
             group.Initialized = group.Initialized.Where(partition => cluster.FindTopic(partition.Topic) is not null);
             group.Initializing = missing;
             step.Effects.Append(ShareGroupRecords.OfStates(group, cluster));
-            var startOffsets = missing.Select(partition => (partition, StartOf(group, partition)));
-            work.Begin(new ShareStateCall(group.Id, ShareStateAction.Begin, group.Epoch, [.. startOffsets]), step);
+            var startOffsets = missing.Select(partition => (partition, GetStartOffset(group, partition)));
+            work.StartCall(new ShareStateCall(group.Id, ShareStateAction.Begin, group.Epoch, [.. startOffsets]), step);
         }
         else if (group.Unchecked.Count > 0)
         {
             var unverified = group.Unchecked.Intersect(group.Initialized).Where(partition => cluster.FindTopic(partition.Topic) is not null);
             group.Unchecked = PartitionSet.Empty;
-            work.Begin(new ShareStateCall(group.Id, ShareStateAction.Restore, group.Epoch, [.. unverified.Select(id => (id, -1L))]), step);
+            work.StartCall(new ShareStateCall(group.Id, ShareStateAction.Restore, group.Epoch, [.. unverified.Select(id => (id, -1L))]), step);
         }
     }
 
@@ -310,7 +310,7 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
     /// A partition that is added to a topic that the group already consumes starts at offset 0, because producers may write to it before a consumer
     /// reads. For other partitions (-1), the group's settings decide.
     /// </summary>
-    private static long StartOf(ShareGroup group, PartitionId partition) => group.Initialized.Any(id => id.Topic == partition.Topic) ? 0 : -1;
+    private static long GetStartOffset(ShareGroup group, PartitionId partition) => group.Initialized.Any(id => id.Topic == partition.Topic) ? 0 : -1;
 
     private bool HasAssignmentIntervalElapsed(ShareGroup group, in Step step)
     {
@@ -319,7 +319,7 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         return assignmentAgeMs >= settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
     }
 
-    private void Assign(ShareGroup group, in Step step)
+    private void UpdateTargetAssignment(ShareGroup group, in Step step)
     {
         var isDue = group.Members.Count == 1 || HasAssignmentIntervalElapsed(group, step);
         if (group.Epoch <= group.AssignmentEpoch || !isDue)
@@ -331,11 +331,11 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
         foreach (var member in group.Members)
         {
             var topics = member.Topics.Select(step.Cluster.FindTopic).OfType<TopicImage>();
-            subscribers.Add(new Subscriber(member.Id, InstanceId: null, [.. topics], group.TargetOf(member.Id)));
+            subscribers.Add(new Subscriber(member.Id, InstanceId: null, [.. topics], group.GetTarget(member.Id)));
         }
 
         var targets = Assignor.Assign(subscribers);
-        foreach (var (memberId, target) in targets.Where(target => !target.Value.Equals(group.TargetOf(target.Key))))
+        foreach (var (memberId, target) in targets.Where(target => !target.Value.Equals(group.GetTarget(target.Key))))
         {
             group.SetTarget(memberId, target);
             step.Effects.Append(ShareGroupRecords.OfTarget(group.Id, memberId, target));
@@ -347,18 +347,18 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
     }
 
     /// <summary>The member's target partitions whose states exist.</summary>
-    private static PartitionSet UsableTargetOf(ShareGroup group, ShareMember member) => group.TargetOf(member.Id).Intersect(group.Initialized);
+    private static PartitionSet GetInitializedTarget(ShareGroup group, ShareMember member) => group.GetTarget(member.Id).Intersect(group.Initialized);
 
     /// <summary>Moves a member to the epoch of the assignment. Share groups need no revocation first.</summary>
-    private static ShareMember Advance(ShareGroup group, ShareMember member, in Step step)
+    private static ShareMember ReconcileMember(ShareGroup group, ShareMember member, in Step step)
     {
         if (member.Epoch == group.AssignmentEpoch)
         {
             return member;
         }
 
-        var reconciled = member with { Epoch = group.AssignmentEpoch, PreviousEpoch = member.Epoch, Share = UsableTargetOf(group, member) };
-        step.Effects.Append(ShareGroupRecords.OfPosition(group.Id, reconciled));
+        var reconciled = member with { Epoch = group.AssignmentEpoch, PreviousEpoch = member.Epoch, Share = GetInitializedTarget(group, member) };
+        step.Effects.Append(ShareGroupRecords.OfCurrentAssignment(group.Id, reconciled));
         group.Set(reconciled);
         return reconciled;
     }
@@ -366,20 +366,20 @@ internal sealed class ShareHeartbeats(ShareMembershipSettings settings, GroupTab
     private void RenewSession(ShareGroup group, ShareMember member, in Step step) =>
         _sessions.Begin(group.Id, member.Id, settings.SessionTimeoutOf(group.Id, step.Cluster), step);
 
-    private void Remove(ShareGroup group, ShareMember member, in Step step)
+    private void RemoveMember(ShareGroup group, ShareMember member, in Step step)
     {
         _sessions.End(group.Id, member.Id, step);
         ShareGroupRecords.DeleteMember(group.Id, member.Id, step.Effects);
         group.SetTarget(member.Id, null);
         group.RemoveMember(member.Id, out _);
-        Refresh(group, isChanged: true, step);
+        BumpEpochIfChanged(group, isChanged: true, step);
     }
 
-    private TimeSpan IntervalOf(in CoordinatorRequest envelope, ShareGroup group, ShareMember member, in Step step)
+    private TimeSpan GetHeartbeatInterval(in CoordinatorRequest envelope, ShareGroup group, ShareMember member, in Step step)
     {
         var interval = settings.HeartbeatIntervalOf(group.Id, step.Cluster);
         var isSettled = group.Epoch == group.AssignmentEpoch
-            && member.Share.Count == group.TargetOf(member.Id).Count
+            && member.Share.Count == group.GetTarget(member.Id).Count
             && HasAssignmentIntervalElapsed(group, step);
         return isSettled ? interval : HeartbeatIntervals.WhileReconciling(envelope, interval);
     }

@@ -10,7 +10,7 @@ namespace Milena.Coordinators.Groups.Sharing;
 /// <summary>ShareGroupDescribe, and what administrators do to the offsets of share groups: keys 77 and 90 to 92.</summary>
 internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
 {
-    private const string Busy = "Another change of the group is under way.";
+    private const string BusyMessage = "Another change of the group is under way.";
 
     /// <remarks>The caller fills in the authorized operations, and hides the topics that the principal may not see.</remarks>
     public void Handle(in CoordinatorRequest envelope, ShareGroupDescribeRequest request, in Step step)
@@ -20,7 +20,7 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         {
             if (groups.TryGet(groupId, out ShareGroup? group))
             {
-                response.Groups.Add(Describe(group, step.Cluster));
+                response.Groups.Add(DescribeGroup(group, step.Cluster));
                 continue;
             }
 
@@ -28,7 +28,7 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
             {
                 GroupId = groupId,
                 ErrorCode = ErrorCode.GroupIdNotFound,
-                ErrorMessage = ErrorText.Clip(groups.WhyNotFound(groupId, ShareGroup.TypeName)),
+                ErrorMessage = ErrorText.Clip(groups.GetNotFoundMessage(groupId, ShareGroup.TypeName)),
             });
         }
 
@@ -39,7 +39,7 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
     public void Handle(in CoordinatorRequest envelope, DescribeShareGroupOffsetsRequest request, in Step step)
     {
         var cluster = step.Cluster;
-        var described = request.Groups.ConvertAll(groupRequest => Describe(groupRequest, cluster));
+        var described = request.Groups.ConvertAll(groupRequest => DescribeGroupPartitions(groupRequest, cluster));
         step.Effects.Reply(envelope.ReplyTo, new DescribeShareGroupOffsetsResponse { Groups = described });
     }
 
@@ -63,7 +63,7 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         // load the new state.
         var isForcedCutover = offsets.Count > 0 && offsets.TrueForAll(
             offset => cluster.Mirrors.Find(offset.Partition.Topic) is { State: MirrorState.Sealing, IsForced: true });
-        if (Check(request.GroupId, out var group, mayHaveMembers: isForcedCutover) is { Error: not ErrorCode.None } rejection)
+        if (FindGroupForChange(request.GroupId, out var group, mayHaveMembers: isForcedCutover) is { Error: not ErrorCode.None } rejection)
         {
             step.Effects.Reply(envelope.ReplyTo,
                 new AlterShareGroupOffsetsResponse { ErrorCode = rejection.Error, ErrorMessage = rejection.Message });
@@ -90,7 +90,7 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
 
     public void Handle(in CoordinatorRequest envelope, DeleteShareGroupOffsetsRequest request, in Step step)
     {
-        if (Check(request.GroupId, out var group) is { Error: not ErrorCode.None } rejection)
+        if (FindGroupForChange(request.GroupId, out var group) is { Error: not ErrorCode.None } rejection)
         {
             step.Effects.Reply(envelope.ReplyTo,
                 new DeleteShareGroupOffsetsResponse { ErrorCode = rejection.Error, ErrorMessage = rejection.Message });
@@ -133,7 +133,7 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
     }
 
     /// <summary>Applies the result of a finished call to the share coordinators.</summary>
-    public void Returned(ShareStateCall call, in Step step)
+    public void CompleteStateCall(ShareStateCall call, in Step step)
     {
         if (groups.TryGet(call.GroupId, out ShareGroup? group) && call.Action == ShareStateAction.Restore)
         {
@@ -161,11 +161,11 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
             step.Effects.Append(ShareGroupRecords.OfStates(group, step.Cluster));
         }
 
-        work.Ended(call, step);
+        work.CompleteCall(call, step);
         if (group is null && call.Action != ShareStateAction.Delete)
         {
             // The group was deleted meanwhile, and did not know of these states.
-            work.Begin(new ShareStateCall(call.GroupId, ShareStateAction.Delete, call.StateEpoch, call.Partitions), step);
+            work.StartCall(new ShareStateCall(call.GroupId, ShareStateAction.Delete, call.StateEpoch, call.Partitions), step);
         }
     }
 
@@ -177,7 +177,7 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
             var cluster = step.Cluster;
             var partitions = group.Deleting.Select(cluster.FindTopic).OfType<TopicImage>()
                 .SelectMany(topic => Enumerable.Range(0, topic.Partitions.Length).Select(partition => (new PartitionId(topic.Id, partition), 0L)));
-            work.Begin(new ShareStateCall(group.Id, ShareStateAction.Delete, group.Epoch, [.. partitions]), step);
+            work.StartCall(new ShareStateCall(group.Id, ShareStateAction.Delete, group.Epoch, [.. partitions]), step);
         }
     }
 
@@ -231,7 +231,7 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
     }
 
     /// <param name="group">Set where there is no rejection.</param>
-    private (ErrorCode Error, string? Message) Check(string groupId, out ShareGroup group, bool mayHaveMembers = false)
+    private (ErrorCode Error, string? Message) FindGroupForChange(string groupId, out ShareGroup group, bool mayHaveMembers = false)
     {
         if (!groups.TryGet(groupId, out group!))
         {
@@ -245,13 +245,13 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
 
         if (work.IsBusy(groupId))
         {
-            return (ErrorCode.CoordinatorLoadInProgress, Busy);
+            return (ErrorCode.CoordinatorLoadInProgress, BusyMessage);
         }
 
         return (ErrorCode.None, null);
     }
 
-    private static ShareGroupDescribeResponse.DescribedGroup Describe(ShareGroup group, MetadataImage cluster) => new()
+    private static ShareGroupDescribeResponse.DescribedGroup DescribeGroup(ShareGroup group, MetadataImage cluster) => new()
     {
         GroupId = group.Id,
         GroupState = group.State.ToString(),
@@ -280,7 +280,7 @@ internal sealed class ShareOffsets(GroupTable groups, ShareWork work)
         })],
     };
 
-    private DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup Describe(
+    private DescribeShareGroupOffsetsResponse.DescribeShareGroupOffsetsResponseGroup DescribeGroupPartitions(
         DescribeShareGroupOffsetsRequest.DescribeShareGroupOffsetsRequestGroup request, MetadataImage cluster)
     {
         if (request.Topics is null && !groups.TryGet(request.GroupId, out _))

@@ -44,28 +44,28 @@ internal sealed class ShareStateCall(
 /// </summary>
 internal sealed class ShareWork
 {
-    private readonly Dictionary<ShareStateCall, (object ReplyTo, Func<ErrorCode?, IResponseMessage> Response)> _waiting = [];
-    private readonly HashSet<string> _busy = new(StringComparer.Ordinal);
+    private readonly Dictionary<ShareStateCall, (object ReplyTo, Func<ErrorCode?, IResponseMessage> Response)> _waitingClients = [];
+    private readonly HashSet<string> _busyGroups = new(StringComparer.Ordinal);
 
-    public bool IsBusy(string groupId) => _busy.Contains(groupId);
+    public bool IsBusy(string groupId) => _busyGroups.Contains(groupId);
 
-    public void Begin(ShareStateCall call, in Step step)
+    public void StartCall(ShareStateCall call, in Step step)
     {
-        _busy.Add(call.GroupId);
+        _busyGroups.Add(call.GroupId);
         step.Effects.Calls.Add(call);
     }
 
     /// <param name="response">Builds the response. Its argument is null when the call has finished, or the error to report instead.</param>
     public void Begin(ShareStateCall call, object replyTo, Func<ErrorCode?, IResponseMessage> response, in Step step)
     {
-        Begin(call, step);
-        _waiting.Add(call, (replyTo, response));
+        StartCall(call, step);
+        _waitingClients.Add(call, (replyTo, response));
     }
 
-    public void Ended(ShareStateCall call, in Step step)
+    public void CompleteCall(ShareStateCall call, in Step step)
     {
-        _busy.Remove(call.GroupId);
-        if (_waiting.Remove(call, out var client))
+        _busyGroups.Remove(call.GroupId);
+        if (_waitingClients.Remove(call, out var client))
         {
             step.Effects.Reply(client.ReplyTo, client.Response(null));
         }
@@ -73,12 +73,12 @@ internal sealed class ShareWork
 
     public void Unload(in Step step)
     {
-        foreach (var (replyTo, response) in _waiting.Values)
+        foreach (var (replyTo, response) in _waitingClients.Values)
         {
             step.Effects.Reply(replyTo, response(ErrorCode.NotCoordinator));
         }
 
-        _waiting.Clear();
+        _waitingClients.Clear();
     }
 }
 
@@ -96,7 +96,7 @@ public sealed class ShareStateCalls(ShareStates states, TimeProvider time) : ICo
         var stateCall = (ShareStateCall)call;
         var tasks = stateCall.Partitions.Select(async entry =>
         {
-            var error = await DoAsync(stateCall, entry.Partition, entry.StartOffset, dropped).ConfigureAwait(false);
+            var error = await RunForPartitionAsync(stateCall, entry.Partition, entry.StartOffset, dropped).ConfigureAwait(false);
             return (entry.Partition, Error: error);
         });
         var results = await Task.WhenAll(tasks).ConfigureAwait(false);
@@ -105,7 +105,7 @@ public sealed class ShareStateCalls(ShareStates states, TimeProvider time) : ICo
             .ToDictionary(result => result.Partition, result => result.Error);
     }
 
-    private async Task<ErrorCode> DoAsync(
+    private async Task<ErrorCode> RunForPartitionAsync(
         ShareStateCall call, PartitionId partition, long startOffset, CancellationToken cancellation)
     {
         var id = new SharePartitionId(call.GroupId, partition.Topic, partition.Partition);
@@ -146,7 +146,7 @@ public sealed class ShareStateCalls(ShareStates states, TimeProvider time) : ICo
             GroupId = id.Group,
             Topics = [new() { TopicId = id.TopicId, Partitions = [new() { Partition = id.Partition }] }]
         };
-        return RequestAsync(id, request, response => response.Results[0].Partitions[0].ErrorCode, cancellation);
+        return SendWithRetriesAsync(id, request, response => response.Results[0].Partitions[0].ErrorCode, cancellation);
     }
 
     private async Task<(ErrorCode Error, ReadShareGroupStateSummaryResponse.PartitionResult? Summary)> ReadSummaryAsync(
@@ -158,7 +158,7 @@ public sealed class ShareStateCalls(ShareStates states, TimeProvider time) : ICo
             Topics = [new() { TopicId = id.TopicId, Partitions = [new() { Partition = id.Partition }] }]
         };
         ReadShareGroupStateSummaryResponse.PartitionResult? summary = null;
-        var error = await RequestAsync(id, request, CaptureSummary, cancellation).ConfigureAwait(false);
+        var error = await SendWithRetriesAsync(id, request, CaptureSummary, cancellation).ConfigureAwait(false);
         return (error, summary);
 
         ErrorCode CaptureSummary(ReadShareGroupStateSummaryResponse response)
@@ -180,10 +180,10 @@ public sealed class ShareStateCalls(ShareStates states, TimeProvider time) : ICo
                 Partitions = [new() { Partition = id.Partition, StateEpoch = epoch, StartOffset = startOffset }]
             }],
         };
-        return RequestAsync(id, request, response => response.Results[0].Partitions[0].ErrorCode, cancellation);
+        return SendWithRetriesAsync(id, request, response => response.Results[0].Partitions[0].ErrorCode, cancellation);
     }
 
-    private async Task<ErrorCode> RequestAsync<TResponse>(
+    private async Task<ErrorCode> SendWithRetriesAsync<TResponse>(
         SharePartitionId id, IRequestMessage<TResponse> request, Func<TResponse, ErrorCode> getError, CancellationToken cancellation)
         where TResponse : class, IResponseMessage
     {

@@ -28,7 +28,7 @@ internal sealed record Endpoints(int Epoch, List<StreamsGroupHeartbeatResponse.E
             });
         }
 
-        var bytes = StreamsRecords.BytesOf(new StreamsGroupHeartbeatResponse { PartitionsByUserEndpoint = endpoints });
+        var bytes = StreamsRecords.Encode(new StreamsGroupHeartbeatResponse { PartitionsByUserEndpoint = endpoints });
         var hash = (int)(Crc32C.Compute(bytes) & int.MaxValue);
         var epoch = endpoints.Count == 0 ? 0 : Math.Max(1, hash);
         return new Endpoints(epoch, endpoints);
@@ -41,7 +41,7 @@ internal sealed record Endpoints(int Epoch, List<StreamsGroupHeartbeatResponse.E
             .SelectMany(task => topology.InputsOf(task.Subtopology).Select(topic => (Topic: topic, task.Partition)));
 
         // The inputs of a subtopology may have fewer partitions than it has tasks.
-        var existingInputs = inputs.Where(input => input.Partition < plan.Existing(input.Topic));
+        var existingInputs = inputs.Where(input => input.Partition < plan.GetExistingPartitionCount(input.Topic));
         return existingInputs
             .GroupBy(input => input.Topic, input => input.Partition, StringComparer.Ordinal)
             .Select(topic => new StreamsGroupHeartbeatResponse.TopicPartition { Topic = topic.Key, Partitions = [.. topic] })

@@ -29,15 +29,15 @@ internal static class StickyTaskAssignor
         }
 
         // Stateful tasks are the heavy ones, so they are balanced by themselves. Otherwise a new instance might get only stateless ones.
-        PlaceActive([.. stateful], processes);
-        PlaceActive([.. stateless], processes);
-        PlaceStandby([.. stateful], Math.Min(standbyReplicas, processes.Count - 1), processes);
+        AssignActiveTasks([.. stateful], processes);
+        AssignActiveTasks([.. stateless], processes);
+        AssignStandbyTasks([.. stateful], Math.Min(standbyReplicas, processes.Count - 1), processes);
         foreach (var process in processes)
         {
             var threads = process.Members.ConvertAll(member => new Place([member]));
-            PlaceActive([.. stateful.Where(process.Active.Contains)], threads);
-            PlaceActive([.. stateless.Where(process.Active.Contains)], threads);
-            PlaceStandby([.. process.Standby.Order()], 1, threads);
+            AssignActiveTasks([.. stateful.Where(process.Active.Contains)], threads);
+            AssignActiveTasks([.. stateless.Where(process.Active.Contains)], threads);
+            AssignStandbyTasks([.. process.Standby.Order()], 1, threads);
             foreach (var thread in threads)
             {
                 targets[thread.Members[0].Id] = new TaskSet([.. thread.Active], [.. thread.Standby]);
@@ -48,7 +48,7 @@ internal static class StickyTaskAssignor
     }
 
     /// <summary>Fills each place up to its exact share of these tasks and those placed before, rounded down or up.</summary>
-    private static void PlaceActive(List<TaskId> tasks, List<Place> places)
+    private static void AssignActiveTasks(List<TaskId> tasks, List<Place> places)
     {
         var totalTasks = (long)tasks.Count + places.Sum(place => place.Active.Count);
         var totalWeight = places.Sum(place => place.Weight);
@@ -57,8 +57,8 @@ internal static class StickyTaskAssignor
         var extraTasks = totalTasks - places.Sum(place => Math.Max(GetMinQuota(place), place.Active.Count));
 
         // Prefer the place that ran the task, then a place with a standby replica, then any place.
-        var formerActive = Index(places, current => current.Active);
-        var formerStandby = Index(places, current => current.Standby);
+        var formerActive = IndexFormerOwners(places, current => current.Active);
+        var formerStandby = IndexFormerOwners(places, current => current.Standby);
         tasks.RemoveAll(task => TryAssign(task, formerActive[task]));
         tasks.RemoveAll(task => TryAssign(task, formerStandby[task]));
         tasks.ForEach(task => TryAssign(task, places));
@@ -95,11 +95,11 @@ internal static class StickyTaskAssignor
     }
 
     /// <summary>Copies stay where the task's state is, unless that place has more than its share of all tasks.</summary>
-    private static void PlaceStandby(List<TaskId> tasks, int copies, List<Place> places)
+    private static void AssignStandbyTasks(List<TaskId> tasks, int copies, List<Place> places)
     {
         var totalTasks = places.Sum(place => place.Active.Count) + ((long)tasks.Count * copies);
         var totalWeight = places.Sum(place => place.Weight);
-        var formerOwners = Index(places, current => current.All);
+        var formerOwners = IndexFormerOwners(places, current => current.All);
         var unassigned = Enumerable.Repeat(tasks, copies).SelectMany(round => round).ToList();
         unassigned.RemoveAll(task => TryAssign(task, formerOwners[task].Where(IsBelowQuota)));
 
@@ -120,7 +120,7 @@ internal static class StickyTaskAssignor
         }
     }
 
-    private static ILookup<TaskId, Place> Index(List<Place> places, Func<TaskSet, IEnumerable<TaskId>> tasksOf) => places
+    private static ILookup<TaskId, Place> IndexFormerOwners(List<Place> places, Func<TaskSet, IEnumerable<TaskId>> tasksOf) => places
         .SelectMany(place => place.Members.SelectMany(member => tasksOf(member.Current)).Select(task => (task, place)))
         .ToLookup(pair => pair.task, pair => pair.place);
 

@@ -12,11 +12,11 @@ internal static class StreamsChecks
 
     public static GroupError? Check(StreamsGroupHeartbeatRequest request, string clientId)
     {
-        var message = Unsupported(request) ?? CheckFields(request, clientId);
+        var message = CheckUnsupportedFeatures(request) ?? CheckFields(request, clientId);
         return message is null ? null : new GroupError(ErrorCode.InvalidRequest, message);
     }
 
-    private static string? Unsupported(StreamsGroupHeartbeatRequest request) => request switch
+    private static string? CheckUnsupportedFeatures(StreamsGroupHeartbeatRequest request) => request switch
     {
         { InstanceId: not null } => "A streams group has no static members. Remove group.instance.id.",
         { TaskOffsets: not null } => "TaskOffsets are not supported yet.",
@@ -57,7 +57,7 @@ internal static class StreamsChecks
             return $"{request.MemberEpoch} is no MemberEpoch: the lowest is -2.";
         }
 
-        if (NamesOf(request).Append(clientId).Any(Names.IsTooLong))
+        if (GetStoredNames(request).Append(clientId).Any(Names.IsTooLong))
         {
             return $"No name may have more than {Names.MaxBytes} bytes.";
         }
@@ -89,7 +89,7 @@ internal static class StreamsChecks
     };
 
     /// <summary>All strings of the request that are stored, but for topic names, which have a stricter check.</summary>
-    private static IEnumerable<string?> NamesOf(StreamsGroupHeartbeatRequest request)
+    private static IEnumerable<string?> GetStoredNames(StreamsGroupHeartbeatRequest request)
     {
         var subtopologies = request.Topology?.Subtopologies ?? [];
         var internalTopics = subtopologies.SelectMany(

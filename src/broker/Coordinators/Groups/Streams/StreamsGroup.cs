@@ -19,14 +19,14 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
     public const int NotValidated = -1;
 
     /// <summary>From this version on, a commit carries the member epoch.</summary>
-    private const short CommitKnowsEpoch = 9;
+    private const short FirstCommitVersionWithMemberEpoch = 9;
 
     private readonly Dictionary<string, TaskSet> _targets = new(StringComparer.Ordinal);
 
     /// <summary>The ids of the members that have a task, in any role, or are revoking it.</summary>
     private readonly Dictionary<TaskId, List<string>> _holders = [];
 
-    private (Topology Topology, ImmutableDictionary<string, TopicImage> Topics, TopicPlan Plan, long Hash)? _planned;
+    private (Topology Topology, ImmutableDictionary<string, TopicImage> Topics, TopicPlan Plan, long Hash)? _cachedPlan;
     private Endpoints? _endpoints;
 
     public StreamsGroup(string id)
@@ -79,7 +79,7 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
     /// <summary>The member that has asked all members to stop. Not recorded; it holds until the group is empty.</summary>
     public string? ShutdownRequestedBy { get; set; }
 
-    public TaskSet TargetOf(string memberId) => _targets.GetValueOrDefault(memberId, TaskSet.Empty);
+    public TaskSet GetTarget(string memberId) => _targets.GetValueOrDefault(memberId, TaskSet.Empty);
 
     public void SetTarget(string memberId, TaskSet? tasks)
     {
@@ -94,22 +94,22 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
     }
 
     /// <summary>The plan for the cluster's topics as they are now, and the hash of those topics. The group must have a topology.</summary>
-    public (TopicPlan Plan, long Hash) PlanFor(MetadataImage cluster)
+    public (TopicPlan Plan, long Hash) GetTopicPlan(MetadataImage cluster)
     {
         var topology = Topology ?? throw new InvalidOperationException($"Streams group {Id} has no topology.");
-        if (_planned is not { } planned || planned.Topology != topology || !ReferenceEquals(planned.Topics, cluster.TopicsByName))
+        if (_cachedPlan is not { } planned || planned.Topology != topology || !ReferenceEquals(planned.Topics, cluster.TopicsByName))
         {
-            planned = (topology, cluster.TopicsByName, new TopicPlan(topology, cluster), HashOf(topology.Topics, cluster));
-            _planned = planned;
+            planned = (topology, cluster.TopicsByName, new TopicPlan(topology, cluster), ComputeTopicsHash(topology.Topics, cluster));
+            _cachedPlan = planned;
             _endpoints = null;
         }
 
         return (planned.Plan, planned.Hash);
     }
 
-    public Endpoints EndpointsFor(MetadataImage cluster)
+    public Endpoints GetEndpoints(MetadataImage cluster)
     {
-        var (plan, _) = PlanFor(cluster);
+        var (plan, _) = GetTopicPlan(cluster);
         return _endpoints ??= Endpoints.Of(Members, Topology!, plan);
     }
 
@@ -117,7 +117,7 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
     {
         if (TryGetMember(member.Id, out var former))
         {
-            Release(former);
+            ReleaseTasks(former);
         }
 
         base.Set(member);
@@ -137,7 +137,7 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
             return false;
         }
 
-        Release(member);
+        ReleaseTasks(member);
         _endpoints = null;
         return true;
     }
@@ -190,7 +190,7 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
             return ErrorCode.UnknownMemberId;
         }
 
-        if (version < CommitKnowsEpoch)
+        if (version < FirstCommitVersionWithMemberEpoch)
         {
             return ErrorCode.UnsupportedVersion;
         }
@@ -213,10 +213,10 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
 
     public override void Remove(in Step step) => StreamsRecords.Delete(this, step.Effects);
 
-    public override GroupSnapshot Snapshot() => SnapshotWith(
-        member => $"{member} target={TargetOf(member.Id)}",
+    public override GroupSnapshot Snapshot() => CreateSnapshot(
+        member => $"{member} target={GetTarget(member.Id)}",
         $"copies={StandbyReplicas}, validated={ValidatedTopologyEpoch} "
-            + Convert.ToHexString(Topology is null ? [] : StreamsRecords.BytesOf(Topology.Record)));
+            + Convert.ToHexString(Topology is null ? [] : StreamsRecords.Encode(Topology.Record)));
 
     /// <summary>
     /// Whether a commit carries the member's epoch, or an older epoch in which the member already ran the tasks of all the partitions. In that case
@@ -258,7 +258,7 @@ internal sealed class StreamsGroup : EpochGroup<StreamsMember>
         return false;
     }
 
-    private void Release(StreamsMember member)
+    private void ReleaseTasks(StreamsMember member)
     {
         foreach (var task in member.Tasks.All.Concat(member.Revoking.All))
         {

@@ -15,7 +15,7 @@ internal sealed class StreamsGroupDescriber(GroupTable groups)
         {
             if (groups.TryGet(groupId, out StreamsGroup? group))
             {
-                response.Groups.Add(Describe(group));
+                response.Groups.Add(DescribeGroup(group));
                 continue;
             }
 
@@ -23,20 +23,20 @@ internal sealed class StreamsGroupDescriber(GroupTable groups)
             {
                 GroupId = groupId,
                 ErrorCode = ErrorCode.GroupIdNotFound,
-                ErrorMessage = ErrorText.Clip(groups.WhyNotFound(groupId, StreamsGroup.TypeName)),
+                ErrorMessage = ErrorText.Clip(groups.GetNotFoundMessage(groupId, StreamsGroup.TypeName)),
             });
         }
 
         step.Effects.Reply(envelope.ReplyTo, response);
     }
 
-    private static StreamsGroupDescribeResponse.DescribedGroup Describe(StreamsGroup group) => new()
+    private static StreamsGroupDescribeResponse.DescribedGroup DescribeGroup(StreamsGroup group) => new()
     {
         GroupId = group.Id,
         GroupState = group.State.ToString(),
         GroupEpoch = group.Epoch,
         AssignmentEpoch = group.AssignmentEpoch,
-        Topology = group.Topology is { } topology ? Describe(topology) : null,
+        Topology = group.Topology is { } topology ? DescribeTopology(topology) : null,
         Members = [.. group.Members.Select(member => DescribeMember(group, member))],
     };
 
@@ -50,19 +50,19 @@ internal sealed class StreamsGroupDescriber(GroupTable groups)
         TopologyEpoch = member.Profile.TopologyEpoch,
         ProcessId = member.Profile.ProcessId,
         UserEndpoint = member.Profile.Endpoint is { } endpoint ? new() { Host = endpoint.Host, Port = endpoint.Port } : null,
-        ClientTags = [.. member.Profile.Tags.Select(tag => Pair(tag.Key, tag.Value))],
-        Assignment = Describe(member.Tasks),
-        TargetAssignment = Describe(group.TargetOf(member.Id)),
+        ClientTags = [.. member.Profile.Tags.Select(tag => ToKeyValue(tag.Key, tag.Value))],
+        Assignment = DescribeTasks(member.Tasks),
+        TargetAssignment = DescribeTasks(group.GetTarget(member.Id)),
     };
 
-    private static StreamsGroupDescribeResponse.TopologyStruct Describe(Topology topology)
+    private static StreamsGroupDescribeResponse.TopologyStruct DescribeTopology(Topology topology)
     {
         static StreamsGroupDescribeResponse.TopicInfo DescribeTopic(StreamsGroupTopologyValue.TopicInfo topic) => new()
         {
             Name = topic.Name,
             Partitions = topic.Partitions,
             ReplicationFactor = topic.ReplicationFactor,
-            TopicConfigs = topic.TopicConfigs.ConvertAll(config => Pair(config.Key, config.Value)),
+            TopicConfigs = topic.TopicConfigs.ConvertAll(config => ToKeyValue(config.Key, config.Value)),
         };
         return new()
         {
@@ -78,11 +78,11 @@ internal sealed class StreamsGroupDescriber(GroupTable groups)
         };
     }
 
-    private static StreamsGroupDescribeResponse.AssignmentStruct Describe(TaskSet tasks)
+    private static StreamsGroupDescribeResponse.AssignmentStruct DescribeTasks(TaskSet tasks)
     {
         static StreamsGroupDescribeResponse.TaskIds ToTaskIds(string subtopologyId, List<int> partitions) => new() { SubtopologyId = subtopologyId, Partitions = partitions };
-        return new() { ActiveTasks = TaskSet.ToLists(tasks.Active, ToTaskIds), StandbyTasks = TaskSet.ToLists(tasks.Standby, ToTaskIds) };
+        return new() { ActiveTasks = TaskSet.GroupBySubtopology(tasks.Active, ToTaskIds), StandbyTasks = TaskSet.GroupBySubtopology(tasks.Standby, ToTaskIds) };
     }
 
-    private static StreamsGroupDescribeResponse.KeyValue Pair(string key, string value) => new() { Key = key, Value = value };
+    private static StreamsGroupDescribeResponse.KeyValue ToKeyValue(string key, string value) => new() { Key = key, Value = value };
 }

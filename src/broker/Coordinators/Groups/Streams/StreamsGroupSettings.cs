@@ -21,7 +21,7 @@ public sealed record StreamsGroupSettings : EpochGroupSettings
     public static StreamsGroupSettings From(StaticSettings settings) => new()
     {
         BrokerId = settings.NodeId,
-        IsServed = GroupSettings.Serves(settings, StreamsGroup.TypeName),
+        IsServed = GroupSettings.IsProtocolEnabled(settings, StreamsGroup.TypeName),
         SessionTimeout = BoundedSetting.From(
             settings, "group.streams.session.timeout.ms", "group.streams.min.session.timeout.ms", "group.streams.max.session.timeout.ms"),
         HeartbeatInterval = BoundedSetting.From(

@@ -10,7 +10,7 @@ internal sealed class StreamsGroups : IGroupKind
     private readonly StreamsReplay _replay;
     private readonly StreamsMembership _membership;
     private readonly StreamsHeartbeats _heartbeats;
-    private readonly StreamsGroupDescriber _describing;
+    private readonly StreamsGroupDescriber _describer;
 
     public StreamsGroups(GroupSettings settings, GroupTable groups)
     {
@@ -18,7 +18,7 @@ internal sealed class StreamsGroups : IGroupKind
         _replay = new StreamsReplay(groups);
         _membership = new StreamsMembership(settings.Streams, groups);
         _heartbeats = new StreamsHeartbeats(settings, groups, _membership);
-        _describing = new StreamsGroupDescriber(groups);
+        _describer = new StreamsGroupDescriber(groups);
     }
 
     public IReadOnlyCollection<short> KeyTypes => _replay.KeyTypes;
@@ -31,12 +31,12 @@ internal sealed class StreamsGroups : IGroupKind
                 _heartbeats.Handle(request, heartbeat, step);
                 return true;
             case StreamsGroupDescribeRequest describe:
-                _describing.Handle(request, describe, step);
+                _describer.Handle(request, describe, step);
                 return true;
             case JoinGroupRequest join when _groups.TryGet(join.GroupId, out StreamsGroup? group) && group.Members.Count == 0:
                 // The empty group becomes a classic group, which keeps the offsets and handles the request.
                 group.Remove(step);
-                _groups.Forget<StreamsGroup>(group.Id);
+                _groups.RemoveKeepingOffsets<StreamsGroup>(group.Id);
                 return false;
             default:
                 return false;

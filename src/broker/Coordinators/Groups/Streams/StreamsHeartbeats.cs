@@ -45,13 +45,13 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
 
         if (request.MemberEpoch == StreamsChecks.JoinEpoch)
         {
-            return Join(envelope, request, response, step);
+            return HandleJoin(envelope, request, response, step);
         }
 
-        return Continue(envelope, request, response, step);
+        return HandleHeartbeatOrLeave(envelope, request, response, step);
     }
 
-    private static MemberProfile ProfileOf(in CoordinatorRequest envelope, StreamsGroupHeartbeatRequest request, MemberProfile former)
+    private static MemberProfile UpdateProfile(in CoordinatorRequest envelope, StreamsGroupHeartbeatRequest request, MemberProfile former)
     {
         var sentTags = request.ClientTags?
             .Select(tag => (tag.Key, tag.Value))
@@ -86,7 +86,7 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
 
     /// <summary>Adds or changes a member; a profile that stays as it was is not written again.</summary>
     /// <returns>Whether the group has changed.</returns>
-    private static bool Write(StreamsGroup group, StreamsMember member, in Step step)
+    private static bool WriteMemberIfChanged(StreamsGroup group, StreamsMember member, in Step step)
     {
         if (group.TryGetMember(member.Id, out var former) && former.Profile == member.Profile)
         {
@@ -98,11 +98,11 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
         return true;
     }
 
-    private static void Report(StreamsGroupHeartbeatResponse response, StreamsStatus status, string detail) =>
+    private static void AddStatus(StreamsGroupHeartbeatResponse response, StreamsStatus status, string detail) =>
         response.Status!.Add(new() { StatusCode = (sbyte)status, StatusDetail = ErrorText.Clip(detail) });
 
     /// <summary>All checks come before the first change, so that a refused member leaves nothing behind.</summary>
-    private GroupError? Join(in CoordinatorRequest envelope, StreamsGroupHeartbeatRequest request, StreamsGroupHeartbeatResponse response,
+    private GroupError? HandleJoin(in CoordinatorRequest envelope, StreamsGroupHeartbeatRequest request, StreamsGroupHeartbeatResponse response,
         in Step step)
     {
         var topology = Topology.From(request.Topology!);
@@ -113,7 +113,7 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
 
         if (groups.TryGet(request.GroupId, out var existing) && existing is not (StreamsGroup or ClassicGroup { State: GroupState.Empty }))
         {
-            return NoGroup(request.GroupId);
+            return CreateGroupNotFoundError(request.GroupId);
         }
 
         var group = existing as StreamsGroup ?? new StreamsGroup(request.GroupId);
@@ -130,9 +130,9 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
                 ErrorCode.InvalidRequest, "Topology updates are not supported while the group has members. Stop all instances, then start new ones.");
         }
 
-        var member = former ?? StreamsMember.Unknown(request.MemberId);
-        member = member with { Profile = ProfileOf(envelope, request, member.Profile) };
-        if (CheckSize(group, member, topology) is { } tooLarge)
+        var member = former ?? StreamsMember.CreatePlaceholder(request.MemberId);
+        member = member with { Profile = UpdateProfile(envelope, request, member.Profile) };
+        if (CheckRecordSizes(group, member, topology) is { } tooLarge)
         {
             return tooLarge;
         }
@@ -155,8 +155,8 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
             step.Effects.Append(StreamsRecords.OfTopology(group.Id, topology));
         }
 
-        var isProfileChanged = Write(group, member, step);
-        return Serve(envelope, group, member, TaskSet.Empty, isProfileChanged || isNewTopology, response, step);
+        var isProfileChanged = WriteMemberIfChanged(group, member, step);
+        return ReconcileAndRespond(envelope, group, member, TaskSet.Empty, isProfileChanged || isNewTopology, response, step);
     }
 
     private static bool ShouldReplaceTopology(Topology? current, Topology proposed)
@@ -170,12 +170,12 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
         return proposed.Epoch >= current.Epoch && !proposed.IsSameAs(current);
     }
 
-    private GroupError? Continue(
+    private GroupError? HandleHeartbeatOrLeave(
         in CoordinatorRequest envelope, StreamsGroupHeartbeatRequest request, StreamsGroupHeartbeatResponse response, in Step step)
     {
         if (!groups.TryGet(request.GroupId, out StreamsGroup? group))
         {
-            return NoGroup(request.GroupId);
+            return CreateGroupNotFoundError(request.GroupId);
         }
 
         if (!group.TryGetMember(request.MemberId, out var member) || group.Topology is null)
@@ -201,12 +201,12 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
             owned = TaskSet.Of(request.ActiveTasks, request.StandbyTasks!, ids => (ids.SubtopologyId, ids.Partitions));
         }
 
-        var updatedMember = member with { Profile = ProfileOf(envelope, request, member.Profile) };
+        var updatedMember = member with { Profile = UpdateProfile(envelope, request, member.Profile) };
         var claimsMore = owned is not null && !owned.IsSubsetOf(member.Tasks.Union(member.Revoking));
         var error = group.CheckEpoch(member, request.MemberEpoch, claimsMore);
         if (error is null && updatedMember.Profile != member.Profile)
         {
-            error = CheckSize(group, updatedMember, topology: null);
+            error = CheckRecordSizes(group, updatedMember, topology: null);
         }
 
         if (error is not null)
@@ -214,12 +214,12 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
             return error;
         }
 
-        var isProfileChanged = Write(group, updatedMember, step);
-        return Serve(envelope, group, updatedMember, owned, isProfileChanged, response, step);
+        var isProfileChanged = WriteMemberIfChanged(group, updatedMember, step);
+        return ReconcileAndRespond(envelope, group, updatedMember, owned, isProfileChanged, response, step);
     }
 
     /// <summary>Brings the group's assignment up to date, moves the member one step toward it, and fills in the response.</summary>
-    private GroupError? Serve(
+    private GroupError? ReconcileAndRespond(
         in CoordinatorRequest envelope,
         StreamsGroup group,
         StreamsMember former,
@@ -235,7 +235,7 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
             group.ShutdownRequestedBy ??= former.Id;
         }
 
-        var plan = _targets.Refresh(group, isChanged, step);
+        var plan = _targets.BumpEpochIfChanged(group, isChanged, step);
         var assignmentError = _targets.Assign(group, plan, step);
         if (assignmentError is not null)
         {
@@ -243,14 +243,14 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
         }
 
         var mayAdvance = group.MayAdvance(former, request.MemberEpoch, owned is not null, step.Now);
-        var member = mayAdvance ? membership.Advance(group, former, owned, step) : former;
+        var member = mayAdvance ? membership.ReconcileMember(group, former, owned, step) : former;
         if (member.Epoch == former.Epoch && !member.Tasks.IsSubsetOf(former.Tasks))
         {
             group.Unconfirmed.Add(member.Id, step.Now);
         }
 
         response.MemberEpoch = member.Epoch;
-        response.HeartbeatIntervalMs = (int)Math.Ceiling(IntervalOf(envelope, group, member, plan, step).TotalMilliseconds);
+        response.HeartbeatIntervalMs = (int)Math.Ceiling(GetHeartbeatInterval(envelope, group, member, plan, step).TotalMilliseconds);
         var reportsOtherTasks = owned is not null && owned != member.Tasks;
         var mayHaveMissedResponse = request.MemberEpoch != former.Epoch
             || member.State == MemberState.Revoking
@@ -258,12 +258,12 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
             || reportsOtherTasks;
         if (request.MemberEpoch == StreamsChecks.JoinEpoch || member.Tasks != former.Tasks || mayHaveMissedResponse)
         {
-            response.ActiveTasks = TaskSet.ToLists(member.Tasks.Active, ToTaskIds);
-            response.StandbyTasks = TaskSet.ToLists(member.Tasks.Standby, ToTaskIds);
+            response.ActiveTasks = TaskSet.GroupBySubtopology(member.Tasks.Active, ToTaskIds);
+            response.StandbyTasks = TaskSet.GroupBySubtopology(member.Tasks.Standby, ToTaskIds);
             response.WarmupTasks = [];
         }
 
-        var endpoints = group.EndpointsFor(step.Cluster);
+        var endpoints = group.GetEndpoints(step.Cluster);
         response.EndpointInformationEpoch = endpoints.Epoch;
         response.PartitionsByUserEndpoint = request.EndpointInformationEpoch == endpoints.Epoch ? null : endpoints.Partitions;
         ReportStatus(group, member, plan, response, step);
@@ -278,7 +278,7 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
     {
         if (member.Profile.TopologyEpoch < group.Topology!.Epoch)
         {
-            Report(
+            AddStatus(
                 response,
                 StreamsStatus.StaleTopology,
                 $"The group runs topology epoch {group.Topology.Epoch}, and this member still has {member.Profile.TopologyEpoch}. Upgrade this "
@@ -286,20 +286,20 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
         }
 
         // Java's client takes this status to mean that the group is not ready, so members that have work do not get it.
-        if (member.Tasks.Count == 0 && _targets.DelayOf(group, step) > TimeSpan.Zero)
+        if (member.Tasks.Count == 0 && _targets.GetAssignmentDelay(group, step) > TimeSpan.Zero)
         {
             var cause = step.Now < group.GathersUntil ? "initial rebalance delay" : "assignment interval";
-            Report(response, StreamsStatus.AssignmentDelayed, $"Tasks are assigned once the {cause} has passed.");
+            AddStatus(response, StreamsStatus.AssignmentDelayed, $"Tasks are assigned once the {cause} has passed.");
         }
 
         if (plan.NotReadyReason is { } reason)
         {
-            Report(response, reason.Status, reason.Detail);
+            AddStatus(response, reason.Status, reason.Detail);
         }
 
         if (group.ShutdownRequestedBy is { } requesterId)
         {
-            Report(
+            AddStatus(
                 response,
                 StreamsStatus.ShutdownApplication,
                 $"Member {requesterId} has asked all instances of the application to stop. Its log tells why.");
@@ -307,13 +307,13 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
     }
 
     /// <summary>Shortens the interval until the group is settled, or to the moment when a delayed assignment is due.</summary>
-    private TimeSpan IntervalOf(in CoordinatorRequest envelope, StreamsGroup group, StreamsMember member, TopicPlan plan, in Step step)
+    private TimeSpan GetHeartbeatInterval(in CoordinatorRequest envelope, StreamsGroup group, StreamsMember member, TopicPlan plan, in Step step)
     {
         var interval = settings.Streams.HeartbeatIntervalOf(group.Id, step.Cluster);
         var isReconciled = group.Epoch == group.AssignmentEpoch
             && member.Epoch == group.AssignmentEpoch
             && member.State == MemberState.Stable;
-        var isSettled = isReconciled && _targets.RestOfInterval(group, step) == TimeSpan.Zero;
+        var isSettled = isReconciled && _targets.GetRemainingInterval(group, step) == TimeSpan.Zero;
 
         // Java's client gives up after two intervals without its source topics, so that time must not be shortened.
         if (isSettled || plan.NotReadyReason is not null)
@@ -321,11 +321,11 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
             return interval;
         }
 
-        var delay = member.State == MemberState.Stable ? _targets.DelayOf(group, step) : TimeSpan.Zero;
+        var delay = member.State == MemberState.Stable ? _targets.GetAssignmentDelay(group, step) : TimeSpan.Zero;
         return HeartbeatIntervals.WhileReconciling(envelope, interval, delay);
     }
 
-    private GroupError? CheckSize(StreamsGroup group, StreamsMember member, Topology? topology)
+    private GroupError? CheckRecordSizes(StreamsGroup group, StreamsMember member, Topology? topology)
     {
         var bytes = StreamsRecords.SizeOf(StreamsRecords.OfProfile(group.Id, member.Id, member.Profile))
             + StreamsRecords.SizeOf(StreamsRecords.OfTopology(group.Id, topology))
@@ -341,5 +341,5 @@ internal sealed class StreamsHeartbeats(GroupSettings settings, GroupTable group
             $"The member and its topology take {bytes} bytes, more than half of what a batch may have (message.max.bytes).");
     }
 
-    private GroupError NoGroup(string groupId) => new(ErrorCode.GroupIdNotFound, groups.WhyNotFound(groupId, StreamsGroup.TypeName));
+    private GroupError CreateGroupNotFoundError(string groupId) => new(ErrorCode.GroupIdNotFound, groups.GetNotFoundMessage(groupId, StreamsGroup.TypeName));
 }

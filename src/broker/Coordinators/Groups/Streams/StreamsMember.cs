@@ -39,7 +39,7 @@ internal sealed record StreamsMember(string Id, MemberProfile Profile) : IEpochM
     public ImmutableSortedDictionary<TaskId, int> Since { get; init; } = ImmutableSortedDictionary<TaskId, int>.Empty;
 
     /// <summary>A member of which only the id is known so far. It counts as a process of its own.</summary>
-    public static StreamsMember Unknown(string id)
+    public static StreamsMember CreatePlaceholder(string id)
     {
         var profile = new MemberProfile(
             ClientId: "",

@@ -19,7 +19,7 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
     /// <summary>One step to the member's target assignment: it first revokes the tasks it loses, and then receives those that are free.</summary>
     /// <param name="owned">The tasks that the member reports; null if it omits them.</param>
     /// <returns>The member as it is after this step, which may be the same.</returns>
-    public StreamsMember Advance(StreamsGroup group, StreamsMember member, TaskSet? owned, in Step step)
+    public StreamsMember ReconcileMember(StreamsGroup group, StreamsMember member, TaskSet? owned, in Step step)
     {
         var isReconciled = member.State == MemberState.Stable && member.Epoch == group.AssignmentEpoch;
         if (isReconciled || MayStillOwnAny(member.Revoking, owned))
@@ -27,7 +27,7 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
             return member;
         }
 
-        var target = group.TargetOf(member.Id);
+        var target = group.GetTarget(member.Id);
         var lost = member.Tasks.Except(target);
         var kept = member.Tasks.Except(lost);
         StreamsMember updated;
@@ -37,7 +37,7 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
         }
         else
         {
-            updated = Receive(group, member, kept);
+            updated = AssignFreeTasks(group, member, kept);
         }
 
         if (updated == member)
@@ -47,9 +47,9 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
 
         updated = updated with { PreviousEpoch = member.Epoch, Since = GetAssignmentEpochs(member, updated) };
         group.Set(updated);
-        step.Effects.Append(StreamsRecords.OfPosition(group.Id, member.Id, updated));
+        step.Effects.Append(StreamsRecords.OfCurrentAssignment(group.Id, member.Id, updated));
         _revocations.End(group.Id, member.Id, step);
-        AwaitRevocation(group, updated, step);
+        StartRevocationTimeout(group, updated, step);
         return updated;
     }
 
@@ -65,7 +65,7 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
         step.Effects.Append(StreamsRecords.OfEpoch(group.Id, group));
         if (group.Members.Count == 0)
         {
-            group.Emptied(step.WallTimeMs);
+            group.MarkEmpty(step.WallTimeMs);
             group.ShutdownRequestedBy = null;
         }
     }
@@ -74,11 +74,11 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
     {
         foreach (var group in groups.All.OfType<StreamsGroup>())
         {
-            group.Emptied(step.WallTimeMs);
+            group.MarkEmpty(step.WallTimeMs);
             foreach (var member in group.Members)
             {
                 RenewSession(group, member, step);
-                AwaitRevocation(group, member, step);
+                StartRevocationTimeout(group, member, step);
             }
         }
     }
@@ -96,7 +96,7 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
             return false;
         }
 
-        if (sessions.IsOver(timer, step)
+        if (sessions.TryExpire(timer, step)
             && groups.TryGet(timer.Owner, out StreamsGroup? group)
             && group.TryGetMember(timer.Member, out var member))
         {
@@ -128,9 +128,9 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
         return epochs.ToImmutable();
     }
 
-    private static StreamsMember Receive(StreamsGroup group, StreamsMember member, TaskSet kept)
+    private static StreamsMember AssignFreeTasks(StreamsGroup group, StreamsMember member, TaskSet kept)
     {
-        var target = group.TargetOf(member.Id);
+        var target = group.GetTarget(member.Id);
         var missing = target.Except(kept);
         var tasks = kept.Union(new TaskSet(
             [.. missing.Active.Where(task => group.IsFree(task, asActive: true, member))],
@@ -144,7 +144,7 @@ internal sealed class StreamsMembership(StreamsGroupSettings settings, GroupTabl
         };
     }
 
-    private void AwaitRevocation(StreamsGroup group, StreamsMember member, in Step step)
+    private void StartRevocationTimeout(StreamsGroup group, StreamsMember member, in Step step)
     {
         if (member.State == MemberState.Revoking)
         {

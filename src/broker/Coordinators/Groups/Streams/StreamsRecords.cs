@@ -59,8 +59,8 @@ internal static class StreamsRecords
 
         return new CoordinatorRecord(key, new StreamsGroupTargetAssignmentMemberValue
         {
-            ActiveTasks = TaskSet.ToLists(target.Active, ToTaskIds),
-            StandbyTasks = TaskSet.ToLists(target.Standby, ToTaskIds),
+            ActiveTasks = TaskSet.GroupBySubtopology(target.Active, ToTaskIds),
+            StandbyTasks = TaskSet.GroupBySubtopology(target.Standby, ToTaskIds),
         });
 
         static StreamsGroupTargetAssignmentMemberValue.TaskIds ToTaskIds(string subtopology, List<int> partitions) =>
@@ -90,7 +90,7 @@ internal static class StreamsRecords
     }
 
     /// <summary>The record of a member's current assignment.</summary>
-    public static CoordinatorRecord OfPosition(string groupId, string memberId, StreamsMember? member)
+    public static CoordinatorRecord OfCurrentAssignment(string groupId, string memberId, StreamsMember? member)
     {
         var key = new StreamsGroupCurrentMemberAssignmentKey { GroupId = groupId, MemberId = memberId };
         if (member is null)
@@ -103,10 +103,10 @@ internal static class StreamsRecords
             MemberEpoch = member.Epoch,
             PreviousMemberEpoch = member.PreviousEpoch,
             State = (sbyte)(member.State + FirstState),
-            ActiveTasks = TaskSet.ToLists(member.Tasks.Active, ToActiveIds),
-            StandbyTasks = TaskSet.ToLists(member.Tasks.Standby, ToStandbyIds),
-            ActiveTasksPendingRevocation = TaskSet.ToLists(member.Revoking.Active, ToActiveIds),
-            StandbyTasksPendingRevocation = TaskSet.ToLists(member.Revoking.Standby, ToStandbyIds),
+            ActiveTasks = TaskSet.GroupBySubtopology(member.Tasks.Active, ToActiveIds),
+            StandbyTasks = TaskSet.GroupBySubtopology(member.Tasks.Standby, ToStandbyIds),
+            ActiveTasksPendingRevocation = TaskSet.GroupBySubtopology(member.Revoking.Active, ToActiveIds),
+            StandbyTasksPendingRevocation = TaskSet.GroupBySubtopology(member.Revoking.Standby, ToStandbyIds),
         });
 
         StreamsGroupCurrentMemberAssignmentValue.TaskIds ToActiveIds(string subtopology, List<int> partitions) => new()
@@ -123,7 +123,7 @@ internal static class StreamsRecords
     /// <summary>The tombstones of one member, in the order that Kafka's replay asks for.</summary>
     public static void DeleteMember(string groupId, string memberId, CoordinatorEffects effects)
     {
-        effects.Append(OfPosition(groupId, memberId, null));
+        effects.Append(OfCurrentAssignment(groupId, memberId, null));
         effects.Append(OfTarget(groupId, memberId, null));
         effects.Append(OfProfile(groupId, memberId, null));
     }
@@ -138,8 +138,8 @@ internal static class StreamsRecords
 
     /// <summary>An upper bound of what a record takes in a batch.</summary>
     public static long SizeOf(CoordinatorRecord record) =>
-        RecordSizes.Fixed + BytesOf(record.Key).Length + (record.Value is null ? 0 : BytesOf(record.Value).Length);
+        RecordSizes.Fixed + Encode(record.Key).Length + (record.Value is null ? 0 : Encode(record.Value).Length);
 
     /// <summary>Encodes a message in version 0, the only one that messages and records of streams groups have.</summary>
-    public static byte[] BytesOf(IMessage message) => MessageBuffer.Encode(message, 0);
+    public static byte[] Encode(IMessage message) => MessageBuffer.Encode(message, 0);
 }

@@ -12,7 +12,7 @@ internal sealed class StreamsReplay : GroupReplay<StreamsGroup>
         : base(groups, id => new StreamsGroup(id))
     {
         On<StreamsGroupMetadataKey, StreamsGroupMetadataValue>(ApplyEpoch);
-        On<StreamsGroupCurrentMemberAssignmentKey, StreamsGroupCurrentMemberAssignmentValue>(ApplyPosition);
+        On<StreamsGroupCurrentMemberAssignmentKey, StreamsGroupCurrentMemberAssignmentValue>(ApplyCurrentAssignment);
         On<StreamsGroupMemberMetadataKey, StreamsGroupMemberMetadataValue>(ApplyProfile);
         On<StreamsGroupTopologyKey, StreamsGroupTopologyValue>(ApplyTopology);
         On<StreamsGroupTargetAssignmentMetadataKey, StreamsGroupTargetAssignmentMetadataValue>(ApplyAssignmentEpoch);
@@ -67,7 +67,7 @@ internal sealed class StreamsReplay : GroupReplay<StreamsGroup>
 
         if (!group.TryGetMember(key.MemberId, out var member))
         {
-            member = StreamsMember.Unknown(key.MemberId);
+            member = StreamsMember.CreatePlaceholder(key.MemberId);
         }
 
         group.Set(member with
@@ -84,7 +84,7 @@ internal sealed class StreamsReplay : GroupReplay<StreamsGroup>
         });
     }
 
-    private static void ApplyPosition(
+    private static void ApplyCurrentAssignment(
         StreamsGroup group, StreamsGroupCurrentMemberAssignmentKey key, StreamsGroupCurrentMemberAssignmentValue? recorded)
     {
         group.TryGetMember(key.MemberId, out var member);
@@ -110,7 +110,7 @@ internal sealed class StreamsReplay : GroupReplay<StreamsGroup>
             }
         }
 
-        member ??= StreamsMember.Unknown(key.MemberId);
+        member ??= StreamsMember.CreatePlaceholder(key.MemberId);
         group.Set(member with
         {
             Epoch = recorded.MemberEpoch,

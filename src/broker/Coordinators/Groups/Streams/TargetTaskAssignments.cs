@@ -7,13 +7,13 @@ namespace Milena.Coordinators.Groups.Streams;
 internal sealed class TargetTaskAssignments(StreamsGroupSettings settings, int maxBytes)
 {
     /// <summary>How much larger than its target record a member's record of the same tasks can be, with their epochs.</summary>
-    private const int PositionPerTarget = 2;
+    private const int CurrentAssignmentSizeFactor = 2;
 
     /// <summary>Gives the group a new epoch if its members, topics or number of standby copies have changed.</summary>
     /// <param name="isChanged">True if members or the topology have changed.</param>
-    public TopicPlan Refresh(StreamsGroup group, bool isChanged, in Step step)
+    public TopicPlan BumpEpochIfChanged(StreamsGroup group, bool isChanged, in Step step)
     {
-        var (plan, hash) = group.PlanFor(step.Cluster);
+        var (plan, hash) = group.GetTopicPlan(step.Cluster);
         var validatedEpoch = plan.NotReadyReason is null ? group.Topology!.Epoch : StreamsGroup.NotValidated;
         var standbyReplicas = settings.StandbyReplicasOf(group.Id, step.Cluster);
         var haveTopicsChanged = hash != group.TopicsHash || validatedEpoch != group.ValidatedTopologyEpoch;
@@ -30,7 +30,7 @@ internal sealed class TargetTaskAssignments(StreamsGroupSettings settings, int m
     }
 
     /// <summary>How long the assignment that the group needs must still wait, so that members that join together are assigned together.</summary>
-    public TimeSpan DelayOf(StreamsGroup group, in Step step)
+    public TimeSpan GetAssignmentDelay(StreamsGroup group, in Step step)
     {
         if (group.Epoch <= group.AssignmentEpoch)
         {
@@ -42,11 +42,11 @@ internal sealed class TargetTaskAssignments(StreamsGroupSettings settings, int m
             return group.GathersUntil - step.Now;
         }
 
-        return group.Members.Count == 1 ? TimeSpan.Zero : RestOfInterval(group, step);
+        return group.Members.Count == 1 ? TimeSpan.Zero : GetRemainingInterval(group, step);
     }
 
     /// <summary>What is left of the assignment interval that began with the last assignment.</summary>
-    public TimeSpan RestOfInterval(StreamsGroup group, in Step step)
+    public TimeSpan GetRemainingInterval(StreamsGroup group, in Step step)
     {
         var intervalMs = settings.AssignmentIntervalOf(group.Id, step.Cluster).TotalMilliseconds;
         var assignmentAgeMs = Math.Abs(step.WallTimeMs - group.AssignedAtMs);
@@ -56,7 +56,7 @@ internal sealed class TargetTaskAssignments(StreamsGroupSettings settings, int m
     /// <summary>Computes the assignment for the group epoch, if it is due. While topics are missing or wrong, it has no tasks.</summary>
     public GroupError? Assign(StreamsGroup group, TopicPlan plan, in Step step)
     {
-        if (group.Epoch <= group.AssignmentEpoch || DelayOf(group, step) > TimeSpan.Zero)
+        if (group.Epoch <= group.AssignmentEpoch || GetAssignmentDelay(group, step) > TimeSpan.Zero)
         {
             return null;
         }
@@ -69,15 +69,15 @@ internal sealed class TargetTaskAssignments(StreamsGroupSettings settings, int m
                 ErrorCode.UnknownServerError, $"Group {group.Id} has {count} tasks, more than half of a batch can list (message.max.bytes).");
         }
 
-        var runners = group.Members.Select(member => new TaskRunner(member.Id, member.Profile.ProcessId, group.TargetOf(member.Id))).ToList();
+        var runners = group.Members.Select(member => new TaskRunner(member.Id, member.Profile.ProcessId, group.GetTarget(member.Id))).ToList();
         var changedTargets = StickyTaskAssignor.Assign(plan.Tasks, runners, group.StandbyReplicas)
-            .Where(target => target.Value != group.TargetOf(target.Key))
+            .Where(target => target.Value != group.GetTarget(target.Key))
             .Select(target => (MemberId: target.Key, Tasks: target.Value, Record: StreamsRecords.OfTarget(group.Id, target.Key, target.Value)))
             .ToList();
         var sizes = changedTargets.ConvertAll(target => StreamsRecords.SizeOf(target.Record));
 
         // The same batch may also hold the current assignment of one member.
-        var maxCurrentAssignmentBytes = PositionPerTarget * sizes.DefaultIfEmpty().Max();
+        var maxCurrentAssignmentBytes = CurrentAssignmentSizeFactor * sizes.DefaultIfEmpty().Max();
         var bytes = sizes.Sum() + maxCurrentAssignmentBytes;
         if (bytes > maxBytes)
         {

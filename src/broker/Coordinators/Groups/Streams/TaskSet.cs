@@ -32,7 +32,7 @@ internal sealed record TaskSet(ImmutableSortedSet<TaskId> Active, ImmutableSorte
     }
 
     /// <summary>Groups tasks by subtopology, as messages and records list them.</summary>
-    public static List<T> ToLists<T>(IEnumerable<TaskId> tasks, Func<string, List<int>, T> make) =>
+    public static List<T> GroupBySubtopology<T>(IEnumerable<TaskId> tasks, Func<string, List<int>, T> make) =>
         [.. tasks.GroupBy(task => task.Subtopology, task => task.Partition, StringComparer.Ordinal).Select(list => make(list.Key, [.. list]))];
 
     public bool Overlaps(TaskSet other) => Active.Overlaps(other.Active) || Standby.Overlaps(other.Standby);

@@ -19,13 +19,13 @@ public enum StreamsStatus : sbyte
 internal sealed class TopicPlan
 {
     /// <summary>How many names a status lists.</summary>
-    private const int NamesShown = 3;
+    private const int MaxNamesInStatus = 3;
 
     private const short DefaultReplicationFactor = -1;
 
     private readonly Topology _topology;
     private readonly MetadataImage _cluster;
-    private readonly Dictionary<string, int> _internalSizes = [];
+    private readonly Dictionary<string, int> _partitionCounts = [];
 
     /// <param name="topology">Must be valid (<see cref="Topology.FindProblem()"/>).</param>
     public TopicPlan(Topology topology, MetadataImage cluster)
@@ -38,12 +38,12 @@ internal sealed class TopicPlan
             .ToList();
         if (absent.Count > 0)
         {
-            NotReadyReason = (StreamsStatus.MissingSourceTopics, $"The topology reads topics that do not exist: {Summary(absent)}. Create them.");
+            NotReadyReason = (StreamsStatus.MissingSourceTopics, $"The topology reads topics that do not exist: {FormatTopicNames(absent)}. Create them.");
             return;
         }
 
-        _internalSizes = topology.SizeRepartitionTopics(Existing);
-        var mismatch = Copartition();
+        _partitionCounts = topology.SizeRepartitionTopics(GetExistingPartitionCount);
+        var mismatch = EnforceCopartitioning();
         if (mismatch is null)
         {
             SizeChangelogs();
@@ -56,10 +56,10 @@ internal sealed class TopicPlan
             return;
         }
 
-        var missing = Missing.Select(topic => topic.Name).ToList();
+        var missing = MissingInternalTopics.Select(topic => topic.Name).ToList();
         if (missing.Count > 0)
         {
-            NotReadyReason = (StreamsStatus.MissingInternalTopics, $"Waiting for the creation of internal topics: {Summary(missing)}");
+            NotReadyReason = (StreamsStatus.MissingInternalTopics, $"Waiting for the creation of internal topics: {FormatTopicNames(missing)}");
         }
     }
 
@@ -68,35 +68,35 @@ internal sealed class TopicPlan
 
     /// <summary>The internal topics to create; none while there is another obstacle.</summary>
     public IEnumerable<CreateTopicsRequest.CreatableTopic> TopicsToCreate =>
-        NotReadyReason?.Status == StreamsStatus.MissingInternalTopics ? Missing.Select(ToCreatableTopic) : [];
+        NotReadyReason?.Status == StreamsStatus.MissingInternalTopics ? MissingInternalTopics.Select(ToCreatableTopic) : [];
 
     /// <summary>All tasks, and whether each has state. None while there is an obstacle.</summary>
     public IEnumerable<(TaskId Id, bool IsStateful)> Tasks =>
         NotReadyReason is null ? _topology.Parts.SelectMany(GetTasks) : [];
 
     /// <summary>The number of <see cref="Tasks"/>, without listing them.</summary>
-    public long TaskCount => NotReadyReason is not null ? 0 : _topology.Parts.Sum(subtopology => (long)TaskCountOf(subtopology));
+    public long TaskCount => NotReadyReason is not null ? 0 : _topology.Parts.Sum(subtopology => (long)GetTaskCount(subtopology));
 
-    private IEnumerable<StreamsGroupTopologyValue.TopicInfo> Internal =>
+    private IEnumerable<StreamsGroupTopologyValue.TopicInfo> InternalTopics =>
         _topology.Parts.SelectMany(subtopology => subtopology.RepartitionSourceTopics.Concat(subtopology.StateChangelogTopics)).DistinctBy(topic => topic.Name);
 
-    private IEnumerable<StreamsGroupTopologyValue.TopicInfo> Missing => Internal.Where(topic => Existing(topic.Name) == 0);
+    private IEnumerable<StreamsGroupTopologyValue.TopicInfo> MissingInternalTopics => InternalTopics.Where(topic => GetExistingPartitionCount(topic.Name) == 0);
 
     /// <summary>The partition count of a topic in the cluster; 0 if it does not exist.</summary>
-    public int Existing(string topic) => _cluster.FindTopic(topic)?.Partitions.Length ?? 0;
+    public int GetExistingPartitionCount(string topic) => _cluster.FindTopic(topic)?.Partitions.Length ?? 0;
 
-    private static string Summary(List<string> topics)
+    private static string FormatTopicNames(List<string> topics)
     {
         var names = topics.Distinct().Order(StringComparer.Ordinal).ToList();
-        var firstNames = string.Join(", ", names.Take(NamesShown));
-        var suffix = names.Count > NamesShown ? $" and {names.Count - NamesShown} more" : "";
+        var firstNames = string.Join(", ", names.Take(MaxNamesInStatus));
+        var suffix = names.Count > MaxNamesInStatus ? $" and {names.Count - MaxNamesInStatus} more" : "";
         return firstNames + suffix;
     }
 
     private CreateTopicsRequest.CreatableTopic ToCreatableTopic(StreamsGroupTopologyValue.TopicInfo topic) => new()
     {
         Name = topic.Name,
-        NumPartitions = _internalSizes[topic.Name],
+        NumPartitions = _partitionCounts[topic.Name],
         ReplicationFactor = topic.ReplicationFactor == 0 ? DefaultReplicationFactor : topic.ReplicationFactor,
         Configs = topic.TopicConfigs.ConvertAll(config =>
             new CreateTopicsRequest.CreatableTopicConfig { Name = config.Key, Value = config.Value }),
@@ -105,14 +105,14 @@ internal sealed class TopicPlan
     private IEnumerable<(TaskId Id, bool IsStateful)> GetTasks(Subtopology subtopology)
     {
         var isStateful = subtopology.StateChangelogTopics.Count > 0;
-        return Enumerable.Range(0, TaskCountOf(subtopology))
+        return Enumerable.Range(0, GetTaskCount(subtopology))
             .Select(partition => (new TaskId(subtopology.SubtopologyId, partition), isStateful));
     }
 
-    private int TaskCountOf(Subtopology subtopology)
+    private int GetTaskCount(Subtopology subtopology)
     {
-        var sourceCounts = subtopology.SourceTopics.Select(Existing);
-        var repartitionCounts = subtopology.RepartitionSourceTopics.Select(topic => _internalSizes[topic.Name]);
+        var sourceCounts = subtopology.SourceTopics.Select(GetExistingPartitionCount);
+        var repartitionCounts = subtopology.RepartitionSourceTopics.Select(topic => _partitionCounts[topic.Name]);
         return sourceCounts.Concat(repartitionCounts).Max();
     }
 
@@ -121,7 +121,7 @@ internal sealed class TopicPlan
     /// them the largest count is taken.
     /// </summary>
     /// <returns>Null unless deciding topics differ.</returns>
-    private string? Copartition()
+    private string? EnforceCopartitioning()
     {
         foreach (var subtopology in _topology.Parts)
         {
@@ -144,7 +144,7 @@ internal sealed class TopicPlan
             index => subtopology.RepartitionSourceTopics[index]);
         var sourceCounts = group.SourceTopics
             .Select(index => subtopology.SourceTopics[index])
-            .Select(name => (Name: name, Partitions: Existing(name)));
+            .Select(name => (Name: name, Partitions: GetExistingPartitionCount(name)));
         var explicitCounts = repartitionTopics
             .Where(topic => topic.Partitions > 0)
             .Select(topic => (topic.Name, topic.Partitions));
@@ -157,11 +157,11 @@ internal sealed class TopicPlan
             return $"Topics that are read together need equal partition counts, and these differ: {counts}.";
         }
 
-        var derivedCounts = repartitionTopics.Select(topic => _internalSizes[topic.Name]);
+        var derivedCounts = repartitionTopics.Select(topic => _partitionCounts[topic.Name]);
         var partitionCount = fixedCounts.Count > 0 ? fixedCounts[0].Partitions : derivedCounts.DefaultIfEmpty().Max();
         foreach (var topic in repartitionTopics)
         {
-            _internalSizes[topic.Name] = partitionCount;
+            _partitionCounts[topic.Name] = partitionCount;
         }
 
         return null;
@@ -172,17 +172,17 @@ internal sealed class TopicPlan
     {
         foreach (var subtopology in _topology.Parts)
         {
-            var taskCount = TaskCountOf(subtopology);
+            var taskCount = GetTaskCount(subtopology);
             foreach (var name in subtopology.StateChangelogTopics.Select(topic => topic.Name))
             {
                 if (_topology.ReadersOf(name).Any())
                 {
                     // A table may use the topic that it reads as its changelog, and that topic has its size already.
-                    _internalSizes[name] = _internalSizes.GetValueOrDefault(name, Existing(name));
+                    _partitionCounts[name] = _partitionCounts.GetValueOrDefault(name, GetExistingPartitionCount(name));
                 }
                 else
                 {
-                    _internalSizes[name] = Math.Max(taskCount, _internalSizes.GetValueOrDefault(name));
+                    _partitionCounts[name] = Math.Max(taskCount, _partitionCounts.GetValueOrDefault(name));
                 }
             }
         }
@@ -191,12 +191,12 @@ internal sealed class TopicPlan
     /// <returns>Null unless an internal topic exists with another number of partitions.</returns>
     private string? CheckExistingInternalTopics()
     {
-        foreach (var name in Internal.Select(topic => topic.Name))
+        foreach (var name in InternalTopics.Select(topic => topic.Name))
         {
-            var actual = Existing(name);
-            if (actual > 0 && actual != _internalSizes[name])
+            var actual = GetExistingPartitionCount(name);
+            if (actual > 0 && actual != _partitionCounts[name])
             {
-                return $"The internal topic {name} has {actual} partitions, and the topology needs {_internalSizes[name]}. Reset the application.";
+                return $"The internal topic {name} has {actual} partitions, and the topology needs {_partitionCounts[name]}. Reset the application.";
             }
         }
 

@@ -22,7 +22,7 @@ internal sealed class Topology
             _byId[subtopology.SubtopologyId] = subtopology;
         }
 
-        _readers = record.Subtopologies.SelectMany(subtopology => InputsOf(subtopology).Select(topic => (topic, subtopology.SubtopologyId)))
+        _readers = record.Subtopologies.SelectMany(subtopology => GetInputTopics(subtopology).Select(topic => (topic, subtopology.SubtopologyId)))
             .ToLookup(pair => pair.topic, pair => pair.SubtopologyId, StringComparer.Ordinal);
     }
 
@@ -34,7 +34,7 @@ internal sealed class Topology
 
     /// <summary>The source, repartition and changelog topics, each once.</summary>
     public IEnumerable<string> Topics =>
-        Parts.SelectMany(subtopology => InputsOf(subtopology).Concat(subtopology.StateChangelogTopics.Select(topic => topic.Name))).Distinct(StringComparer.Ordinal);
+        Parts.SelectMany(subtopology => GetInputTopics(subtopology).Concat(subtopology.StateChangelogTopics.Select(topic => topic.Name))).Distinct(StringComparer.Ordinal);
 
     /// <summary>Copies the topology of a heartbeat. Subtopologies, internal topics' settings and changelogs get a fixed order.</summary>
     public static Topology From(StreamsGroupHeartbeatRequest.TopologyStruct sent)
@@ -47,16 +47,16 @@ internal sealed class Topology
     }
 
     /// <summary>The source and repartition topics that a subtopology reads.</summary>
-    public static IEnumerable<string> InputsOf(Subtopology part) =>
+    public static IEnumerable<string> GetInputTopics(Subtopology part) =>
         part.SourceTopics.Concat(part.RepartitionSourceTopics.Select(topic => topic.Name));
 
     /// <returns>Nothing for an unknown subtopology.</returns>
-    public IEnumerable<string> InputsOf(string subtopology) => _byId.TryGetValue(subtopology, out var part) ? InputsOf(part) : [];
+    public IEnumerable<string> InputsOf(string subtopology) => _byId.TryGetValue(subtopology, out var part) ? GetInputTopics(part) : [];
 
     /// <summary>The ids of the subtopologies that read a topic.</summary>
     public IEnumerable<string> ReadersOf(string topic) => _readers[topic];
 
-    public bool IsSameAs(Topology other) => StreamsRecords.BytesOf(Record).AsSpan().SequenceEqual(StreamsRecords.BytesOf(other.Record));
+    public bool IsSameAs(Topology other) => StreamsRecords.Encode(Record).AsSpan().SequenceEqual(StreamsRecords.Encode(other.Record));
 
     /// <summary>Says why no cluster could run the topology.</summary>
     /// <returns>Null if it is valid.</returns>
@@ -135,7 +135,7 @@ internal sealed class Topology
 
     private static string? FindProblem(Subtopology subtopology)
     {
-        var topics = InputsOf(subtopology)
+        var topics = GetInputTopics(subtopology)
             .Concat(subtopology.RepartitionSinkTopics)
             .Concat(subtopology.StateChangelogTopics.Select(topic => topic.Name))
             .ToList();
@@ -149,7 +149,7 @@ internal sealed class Topology
             return $"The topology names '{invalidName}', which cannot be the name of a topic.";
         }
 
-        if (!InputsOf(subtopology).Any())
+        if (!GetInputTopics(subtopology).Any())
         {
             return $"Subtopology {subtopology.SubtopologyId} reads no topic.";
         }
@@ -179,9 +179,9 @@ internal sealed class Topology
         SubtopologyId = source.SubtopologyId,
         SourceTopics = [.. source.SourceTopics],
         StateChangelogTopics =
-            [.. source.StateChangelogTopics.OrderBy(topic => topic.Name, StringComparer.Ordinal).Select(Copy)],
+            [.. source.StateChangelogTopics.OrderBy(topic => topic.Name, StringComparer.Ordinal).Select(CopyTopicInfo)],
         RepartitionSinkTopics = [.. source.RepartitionSinkTopics.Order(StringComparer.Ordinal)],
-        RepartitionSourceTopics = source.RepartitionSourceTopics.ConvertAll(Copy),
+        RepartitionSourceTopics = source.RepartitionSourceTopics.ConvertAll(CopyTopicInfo),
         CopartitionGroups = source.CopartitionGroups.ConvertAll(group => new StreamsGroupTopologyValue.CopartitionGroup
         {
             SourceTopics = [.. group.SourceTopics],
@@ -189,7 +189,7 @@ internal sealed class Topology
         }),
     };
 
-    private static TopicInfo Copy(StreamsGroupHeartbeatRequest.TopicInfo topic) => new()
+    private static TopicInfo CopyTopicInfo(StreamsGroupHeartbeatRequest.TopicInfo topic) => new()
     {
         Name = topic.Name,
         Partitions = topic.Partitions,

@@ -12,7 +12,7 @@ internal sealed class ClusterCertificates : IDisposable
     private const int SerialNumberBytes = 16;
 
     /// <summary>Certificates are backdated by this time, because a client's clock may be behind.</summary>
-    private static readonly TimeSpan Earlier = TimeSpan.FromHours(1);
+    private static readonly TimeSpan ClockSkew = TimeSpan.FromHours(1);
 
     private readonly X509Certificate2 _authority;
 
@@ -32,12 +32,12 @@ internal sealed class ClusterCertificates : IDisposable
             new X509BasicConstraintsExtension(certificateAuthority: true, hasPathLengthConstraint: true, pathLengthConstraint: 0, critical: true));
         request.CertificateExtensions.Add(new X509KeyUsageExtension(X509KeyUsageFlags.KeyCertSign | X509KeyUsageFlags.CrlSign, critical: true));
         request.CertificateExtensions.Add(new X509SubjectKeyIdentifierExtension(request.PublicKey, critical: false));
-        return new ClusterCertificates(request.CreateSelfSigned(now - Earlier, now.AddYears(20)));
+        return new ClusterCertificates(request.CreateSelfSigned(now - ClockSkew, now.AddYears(20)));
     }
 
     /// <exception cref="CryptographicException">The PEM texts are not a certificate with its key, or the certificate is not an authority.</exception>
     /// <exception cref="ArgumentException">The key is that of another certificate.</exception>
-    public static ClusterCertificates Of(string authorityPem, string keyPem)
+    public static ClusterCertificates FromPem(string authorityPem, string keyPem)
     {
         var authority = X509Certificate2.CreateFromPem(authorityPem, keyPem);
         if (!IsAuthority(authority))
@@ -78,13 +78,13 @@ internal sealed class ClusterCertificates : IDisposable
         }
 
         var serialNumber = RandomNumberGenerator.GetBytes(SerialNumberBytes);
-        using var issued = request.Create(_authority, now - Earlier, notAfter, serialNumber);
+        using var issued = request.Create(_authority, now - ClockSkew, notAfter, serialNumber);
         return $"{key.ExportPkcs8PrivateKeyPem()}\n{issued.ExportCertificatePem()}\n{AuthorityPem}";
     }
 
     /// <summary>The host that a node's certificate was issued for.</summary>
     /// <exception cref="CryptographicException">The text is not a node certificate that this authority has issued.</exception>
-    public string HostOf(string pem)
+    public string ReadHostName(string pem)
     {
         using var certificate = X509Certificate2.CreateFromPem(pem);
         if (IsAuthority(certificate) || !HasIssued(certificate))

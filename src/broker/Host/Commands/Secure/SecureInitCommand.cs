@@ -11,8 +11,8 @@ public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimePro
     internal const string AuthorityFile = "ca.pem";
     internal const string AuthorityKeyFile = "ca.key";
 
-    private const string Nodes = "--nodes";
-    private const string Admin = "--admin";
+    private const string NodesOption = "--nodes";
+    private const string AdminOption = "--admin";
 
     public string Name => "secure init";
 
@@ -32,10 +32,10 @@ public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimePro
 
     public async Task<int> RunAsync(IReadOnlyList<string> arguments, Terminal terminal)
     {
-        var options = new Arguments(arguments, Nodes, Admin);
+        var options = new Arguments(arguments, NodesOption, AdminOption);
         var folder = Path.GetFullPath(options.TheWord("FOLDER"));
-        var hosts = ParseHosts(options.Find(Nodes) ?? "127.0.0.1,127.0.0.1,127.0.0.1");
-        var admin = options.Find(Admin) ?? "admin";
+        var hosts = ParseHosts(options.Find(NodesOption) ?? "127.0.0.1,127.0.0.1,127.0.0.1");
+        var admin = options.Find(AdminOption) ?? "admin";
         ValidateAdminName(admin);
 
         try
@@ -47,7 +47,7 @@ public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimePro
 
             Directory.CreateDirectory(folder);
             var ports = modules.SelectMany(module => module.Ports).Where(port => port.IsHttp);
-            await WriteAsync(folder, new SecuredCluster(hosts, admin, [.. ports]), hosts);
+            await WriteClusterFilesAsync(folder, new SecuredCluster(hosts, admin, [.. ports]), hosts);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
@@ -75,7 +75,7 @@ public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimePro
         if (hosts.Length == 0 || !hosts.All(IsConnectableHost))
         {
             throw new StartupException(
-                $"{Nodes} takes names or addresses of hosts that clients can reach, with commas in between, not '{text}'.");
+                $"{NodesOption} takes names or addresses of hosts that clients can reach, with commas in between, not '{text}'.");
         }
 
         return hosts;
@@ -104,16 +104,16 @@ public sealed class SecureInitCommand(IReadOnlyList<NodeModule> modules, TimePro
         var hasValidCharacters = admin.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_' or '.');
         if (admin.Length == 0 || !hasValidCharacters)
         {
-            throw new StartupException($"{Admin} takes letters, digits, '-', '_' and '.', not '{admin}'.");
+            throw new StartupException($"{AdminOption} takes letters, digits, '-', '_' and '.', not '{admin}'.");
         }
 
         if (admin == SecuredCluster.NodeUser)
         {
-            throw new StartupException($"{Admin} cannot be '{admin}': the nodes authenticate to each other by this name.");
+            throw new StartupException($"{AdminOption} cannot be '{admin}': the nodes authenticate to each other by this name.");
         }
     }
 
-    private async Task WriteAsync(string folder, SecuredCluster cluster, IReadOnlyList<string> hosts)
+    private async Task WriteClusterFilesAsync(string folder, SecuredCluster cluster, IReadOnlyList<string> hosts)
     {
         var now = time.GetUtcNow();
         using var certificates = ClusterCertificates.Create(now);

@@ -22,8 +22,8 @@ public sealed class SecureRenewCommand(TimeProvider time) : ICommand
     {
         var folder = Path.GetFullPath(new Arguments(arguments).TheWord("FOLDER"));
         var authorityFile = Path.Combine(folder, SecureInitCommand.AuthorityFile);
-        var authorityKey = await ReadAsync(Path.Combine(folder, SecureInitCommand.AuthorityKeyFile));
-        using var certificates = Use(authorityFile, await ReadAsync(authorityFile), pem => ClusterCertificates.Of(pem, authorityKey));
+        var authorityKey = await ReadPemAsync(Path.Combine(folder, SecureInitCommand.AuthorityKeyFile));
+        using var certificates = ParsePem(authorityFile, await ReadPemAsync(authorityFile), pem => ClusterCertificates.FromPem(pem, authorityKey));
         var files = Directory.GetFiles(folder, "node-*.pem").Order(StringComparer.Ordinal).ToList();
         if (files.Count == 0)
         {
@@ -34,7 +34,7 @@ public sealed class SecureRenewCommand(TimeProvider time) : ICommand
         var hostByFile = new Dictionary<string, string>();
         foreach (var file in files)
         {
-            hostByFile[file] = Use(file, await ReadAsync(file), certificates.HostOf);
+            hostByFile[file] = ParsePem(file, await ReadPemAsync(file), certificates.ReadHostName);
         }
 
         try
@@ -56,7 +56,7 @@ public sealed class SecureRenewCommand(TimeProvider time) : ICommand
         return ExitCodes.Success;
     }
 
-    private static async Task<string> ReadAsync(string file)
+    private static async Task<string> ReadPemAsync(string file)
     {
         try
         {
@@ -68,7 +68,7 @@ public sealed class SecureRenewCommand(TimeProvider time) : ICommand
         }
     }
 
-    private static T Use<T>(string file, string pem, Func<string, T> parse)
+    private static T ParsePem<T>(string file, string pem, Func<string, T> parse)
     {
         try
         {

@@ -27,10 +27,10 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
 
         """;
 
-    private readonly string _adminPassword = NewPassword();
-    private readonly string _nodePassword = NewPassword();
+    private readonly string _adminPassword = GeneratePassword();
+    private readonly string _nodePassword = GeneratePassword();
 
-    private string Bootstrap => ListAddresses(KafkaPort);
+    private string BootstrapServers => ListAddresses(KafkaPort);
 
     /// <param name="number">The node's number, starting at 1.</param>
     public string NodeProperties(int number)
@@ -65,7 +65,7 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
             {NodeKeys.ClusterListen}={GetAddress(index, ClusterPort, ClusterPortStep)}
             {NodeKeys.Join}={ListAddresses(ClusterPort, ClusterPortStep)}
             {NodeKeys.ClusterTls}=true
-            {NodeKeys.MetricsListen}=127.0.0.1:{MetricsPort + Before(index)}
+            {NodeKeys.MetricsListen}=127.0.0.1:{MetricsPort + CountEarlierNodesOnHost(index)}
             {string.Join('\n', serviceAddresses)}
             {NodeKeys.HttpAuthentication}=basic
             {NodeKeys.HttpTls}=true
@@ -76,7 +76,7 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
 
     /// <summary>For Java's clients and tools, and for <c>milena</c>.</summary>
     public string ClientProperties(string authority) => $"""
-        bootstrap.servers={Bootstrap}
+        bootstrap.servers={BootstrapServers}
         security.protocol=SASL_SSL
         ssl.truststore.type=PEM
         ssl.truststore.location={authority.Replace("\\", "\\\\", StringComparison.Ordinal)}
@@ -92,7 +92,7 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
     /// For librdkafka, on which Confluent's clients for .NET, Python and Go are built. Uses PLAIN, because its SCRAM is refused before version 2.6.1.
     /// </summary>
     public string NativeProperties(string authority) => $"""
-        bootstrap.servers={Bootstrap}
+        bootstrap.servers={BootstrapServers}
         security.protocol=SASL_SSL
         ssl.ca.location={authority}
         sasl.mechanism=PLAIN
@@ -103,13 +103,13 @@ internal sealed class SecuredCluster(IReadOnlyList<string> hosts, string admin, 
 
     /// <param name="step">The distance between the ports of two nodes on the same host.</param>
     private HostPort GetAddress(int index, int basePort, int step = 1) =>
-        new(hosts[index], basePort + (step * Before(index)));
+        new(hosts[index], basePort + (step * CountEarlierNodesOnHost(index)));
 
     private string ListAddresses(int basePort, int step = 1) =>
         string.Join(',', Enumerable.Range(0, hosts.Count).Select(index => GetAddress(index, basePort, step)));
 
-    private int Before(int index) => hosts.Take(index).Count(host => host == hosts[index]);
+    private int CountEarlierNodesOnHost(int index) => hosts.Take(index).Count(host => host == hosts[index]);
 
     /// <summary>Uses only letters and digits, which need no escaping in settings or shells.</summary>
-    private static string NewPassword() => RandomNumberGenerator.GetString("ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz23456789", 24);
+    private static string GeneratePassword() => RandomNumberGenerator.GetString("ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz23456789", 24);
 }

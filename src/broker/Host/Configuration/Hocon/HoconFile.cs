@@ -15,7 +15,7 @@ internal sealed class HoconFile
         _text = text.Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
         try
         {
-            Root = new HoconResolver(HoconParser.Parse(_text), findVariable, TrackReplaced).Resolve();
+            Root = new HoconResolver(HoconParser.Parse(_text), findVariable, WarnOfReplacedValue).Resolve();
         }
         catch (HoconException e)
         {
@@ -49,7 +49,7 @@ internal sealed class HoconFile
     {
         var leaves = new OrderedDictionary<string, Value>();
         CollectLeaves(block, "");
-        return [.. leaves.Select(leaf => KeyValuePair.Create(leaf.Key, TextOf(leaf.Value)))];
+        return [.. leaves.Select(leaf => KeyValuePair.Create(leaf.Key, FormatSettingValue(leaf.Value)))];
 
         void CollectLeaves(Value.Object parent, string prefix)
         {
@@ -64,7 +64,7 @@ internal sealed class HoconFile
                 // In HOCON, "a.b" and a.b are two keys. They are one setting.
                 if (leaves.TryGetValue(prefix + name, out var other))
                 {
-                    TrackReplaced(other, value);
+                    WarnOfReplacedValue(other, value);
                 }
 
                 leaves[prefix + name] = value;
@@ -76,7 +76,7 @@ internal sealed class HoconFile
         $"\"{text.Replace("\\", "\\\\", StringComparison.Ordinal).Replace("\"", "\\\"", StringComparison.Ordinal)}\"";
 
     /// <summary>Trimmed, as Kafka trims its settings.</summary>
-    private string TextOf(Value value)
+    private string FormatSettingValue(Value value)
     {
         var items = value is Value.Array array ? array.Items : [value];
         var texts = new List<string>();
@@ -93,7 +93,7 @@ internal sealed class HoconFile
         return string.Join(',', texts);
     }
 
-    private void TrackReplaced(Value earlier, Value later)
+    private void WarnOfReplacedValue(Value earlier, Value later)
     {
         var wasEmpty = earlier is Value.Scalar { Text: null } or Value.Object { Fields.Count: 0 };
         var isCleared = later is Value.Scalar { Text: null };

@@ -28,7 +28,7 @@ internal sealed class HoconParser
         _scanner.SkipLines();
         if (!_scanner.IsAtEnd)
         {
-            throw Unexpected("The end of the file");
+            throw CreateSyntaxError("The end of the file");
         }
 
         return fields;
@@ -120,7 +120,7 @@ internal sealed class HoconParser
         string[]? path = _path is null ? null : [.. _path, .. key];
         if (!appends)
         {
-            return Expand(new Assignment(start, key, ReadValue(path)));
+            return ExpandBlock(new Assignment(start, key, ReadValue(path)));
         }
 
         if (path is null)
@@ -135,7 +135,7 @@ internal sealed class HoconParser
     }
 
     /// <summary>Gives each field of a block its own assignment, so that the fields can refer to each other.</summary>
-    private static List<Assignment> Expand(Assignment field)
+    private static List<Assignment> ExpandBlock(Assignment field)
     {
         var parts = field.Parts.Where(part => part is not Part.Blanks).ToList();
         if (!parts.Exists(part => part is Part.Object) || parts.Exists(part => part is Part.Literal or Part.Array))
@@ -189,7 +189,7 @@ internal sealed class HoconParser
 
         if (_scanner.Position == start)
         {
-            throw Unexpected("A key");
+            throw CreateSyntaxError("A key");
         }
 
         if (names.Contains(null))
@@ -209,7 +209,7 @@ internal sealed class HoconParser
     {
         var outerPath = _path;
         _path = path;
-        var firstPart = ReadPart() ?? throw Unexpected("A value");
+        var firstPart = ReadPart() ?? throw CreateSyntaxError("A value");
         List<Part> parts = [firstPart];
         while (true)
         {
@@ -247,7 +247,7 @@ internal sealed class HoconParser
         return new Part.Substitution(start, path, isOptional);
     }
 
-    private HoconException Unexpected(string expected)
+    private HoconException CreateSyntaxError(string expected)
     {
         if (Brackets.Contains(_scanner.Next))
         {

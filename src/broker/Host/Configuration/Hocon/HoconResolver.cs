@@ -9,16 +9,16 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
     private readonly HashSet<Assignment> _resolving = new(ReferenceEqualityComparer.Instance);
 
     /// <exception cref="HoconException">A substitution has no value, or the parts of a value do not go together.</exception>
-    public Value.Object Resolve() => Apply(assignments, 0, reportsReplaced: true);
+    public Value.Object Resolve() => ApplyAssignments(assignments, 0, reportsReplaced: true);
 
-    private Value.Object Apply(IEnumerable<Assignment> fields, int position, bool reportsReplaced)
+    private Value.Object ApplyAssignments(IEnumerable<Assignment> fields, int position, bool reportsReplaced)
     {
         var root = new Value.Object(position, []);
         foreach (var field in fields)
         {
-            var nested = NestUnderPath(field, ValueOf(field));
+            var nested = NestUnderPath(field, ResolveAssignment(field));
             var hasSubstitution = field.Parts.Any(part => part is Part.Substitution);
-            root = (Value.Object)Merge(root, nested, reportsReplaced, overrides: hasSubstitution);
+            root = (Value.Object)MergeValues(root, nested, reportsReplaced, overrides: hasSubstitution);
         }
 
         return root;
@@ -42,7 +42,7 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
     }
 
     /// <param name="overrides">Whether the later value has a substitution, which is the usual way to replace a value of the same key.</param>
-    private Value Merge(Value earlier, Value later, bool reportsReplaced, bool overrides = false)
+    private Value MergeValues(Value earlier, Value later, bool reportsReplaced, bool overrides = false)
     {
         if (earlier is not Value.Object first || later is not Value.Object second)
         {
@@ -58,14 +58,14 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
         var fields = new OrderedDictionary<string, Value>(first.Fields);
         foreach (var (name, value) in second.Fields)
         {
-            fields[name] = fields.TryGetValue(name, out var old) ? Merge(old, value, reportsReplaced, overrides) : value;
+            fields[name] = fields.TryGetValue(name, out var old) ? MergeValues(old, value, reportsReplaced, overrides) : value;
         }
 
         return first with { Fields = fields };
     }
 
     /// <returns>Null if the value is only optional substitutions that are not defined.</returns>
-    private Value? ValueOf(Assignment field)
+    private Value? ResolveAssignment(Assignment field)
     {
         if (!_values.TryGetValue(field, out var value))
         {
@@ -75,7 +75,7 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
                 throw new HoconException(field.Position, $"More than {HoconParser.MaxDepth} substitutions wait for each other.");
             }
 
-            value = Join(field.Parts, field.Position);
+            value = ConcatenateParts(field.Parts, field.Position);
             _resolving.Remove(field);
             _values[field] = value;
         }
@@ -83,14 +83,14 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
         return value;
     }
 
-    private Value? Join(IReadOnlyList<Part> parts, int position)
+    private Value? ConcatenateParts(IReadOnlyList<Part> parts, int position)
     {
         if (parts is [Part.Literal { Text: "null", IsQuoted: false }])
         {
             return new Value.Scalar(position, null);
         }
 
-        var pieces = parts.Select(part => (IsBlank: part is Part.Blanks, Value: ValueOf(part, position))).ToList();
+        var pieces = parts.Select(part => (IsBlank: part is Part.Blanks, Value: ResolvePart(part, position))).ToList();
         var values = pieces.Where(piece => !piece.IsBlank).Select(piece => piece.Value).OfType<Value>().ToList();
         if (values.Count == 0)
         {
@@ -116,23 +116,23 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
 
         if (values.TrueForAll(value => value is Value.Object))
         {
-            return values.Aggregate((first, second) => Merge(first, second, reportsReplaced: false));
+            return values.Aggregate((first, second) => MergeValues(first, second, reportsReplaced: false));
         }
 
         throw new HoconException(
             position, "The value of this key mixes text, arrays and blocks. Give each setting its own line, and put quotes around brackets.");
     }
 
-    private Value? ValueOf(Part part, int position) => part switch
+    private Value? ResolvePart(Part part, int position) => part switch
     {
         Part.Literal literal => new Value.Scalar(position, literal.Text),
         Part.Blanks blanks => new Value.Scalar(position, blanks.Text),
-        Part.Array array => new Value.Array(position, [.. array.Items.Select(item => Join(item, position)).OfType<Value>()]),
-        Part.Object block => Apply(block.Fields, position, reportsReplaced: false),
-        _ => Find((Part.Substitution)part),
+        Part.Array array => new Value.Array(position, [.. array.Items.Select(item => ConcatenateParts(item, position)).OfType<Value>()]),
+        Part.Object block => ApplyAssignments(block.Fields, position, reportsReplaced: false),
+        _ => ResolveSubstitution((Part.Substitution)part),
     };
 
-    private Value? Find(Part.Substitution substitution)
+    private Value? ResolveSubstitution(Part.Substitution substitution)
     {
         var path = substitution.Path;
         var relevant = assignments.Where(field => IsEitherPrefixOfOther(field.Path, path)).ToList();
@@ -143,7 +143,7 @@ internal sealed class HoconResolver(IReadOnlyList<Assignment> assignments, Func<
 
         // A field that refers to itself sees the value that it had before.
         var earlierFields = relevant.TakeWhile(field => !_resolving.Contains(field));
-        Value? value = Apply(earlierFields, substitution.Position, reportsReplaced: false);
+        Value? value = ApplyAssignments(earlierFields, substitution.Position, reportsReplaced: false);
         foreach (var name in path)
         {
             value = (value as Value.Object)?.Fields.GetValueOrDefault(name);

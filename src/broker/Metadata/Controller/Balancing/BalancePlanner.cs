@@ -20,24 +20,24 @@ public static class BalancePlanner
         var map = new ReplicaMap(image, goal);
         foreach (var partition in map.Partitions.Where(partition => Array.Exists(partition.Replicas, broker => map.IsLeaving[broker])))
         {
-            Empty(map, partition);
+            MoveOffLeavingBrokers(map, partition);
         }
 
         if (goal.Even && map.Targets.Length > 1)
         {
             var tolerance = Tolerance(map.Targets.Sum(broker => map.Held[broker]), map.Targets.Length);
-            while (EvenReplicas(map, tolerance))
+            while (BalanceReplicas(map, tolerance))
             {
                 // Repeat: the last moves may have made space for replicas that could not move before.
             }
 
             var leaders = Tolerance(map.Targets.Sum(broker => map.Preferred[broker]), map.Targets.Length);
-            while (EvenLeaders(map, leaders))
+            while (BalancePreferredLeaders(map, leaders))
             {
             }
         }
 
-        return map.Moves();
+        return map.ListMoves();
     }
 
     /// <summary>By how many replicas or leaders the fullest broker may exceed the emptiest.</summary>
@@ -47,7 +47,7 @@ public static class BalancePlanner
     /// Moves all of the partition's replicas off leaving brokers. If there are too few other brokers it moves none: a partial
     /// move would not finish the job.
     /// </summary>
-    private static void Empty(ReplicaMap map, ReplicaMap.Place partition)
+    private static void MoveOffLeavingBrokers(ReplicaMap map, ReplicaMap.Place partition)
     {
         var staying = partition.Replicas.Where(broker => !map.IsLeaving[broker]).ToList();
         var leavingCount = partition.Replicas.Length - staying.Count;
@@ -57,7 +57,7 @@ public static class BalancePlanner
         }
 
         var lostLeader = map.IsLeaving[partition.Replicas[0]];
-        var spread = map.Spread(partition.Replicas);
+        var spread = map.CountRacks(partition.Replicas);
         for (var at = 0; at < partition.Replicas.Length; at++)
         {
             if (map.IsLeaving[partition.Replicas[at]])
@@ -83,7 +83,7 @@ public static class BalancePlanner
     private static int PickTarget(ReplicaMap map, List<int> chosen, int spread)
     {
         var replicas = System.Runtime.InteropServices.CollectionsMarshal.AsSpan(chosen);
-        var needsRack = map.Spread(replicas) < spread;
+        var needsRack = map.CountRacks(replicas) < spread;
         var best = -1;
         var bestIsNewRack = false;
         foreach (var broker in map.Targets)
@@ -109,9 +109,9 @@ public static class BalancePlanner
     /// <summary>
     /// Moves replicas from the fullest to the emptiest broker, as long as two brokers differ by more than the tolerance and a replica can move.
     /// </summary>
-    private static bool EvenReplicas(ReplicaMap map, int tolerance)
+    private static bool BalanceReplicas(ReplicaMap map, int tolerance)
     {
-        var lists = ListsOfTargets(map);
+        var lists = ListPartitionsByTarget(map);
         // For each giver and taker: how far the giver's partitions have been searched.
         var searchPositions = new Dictionary<(int Source, int Target), int>();
         var open = map.Targets.ToList();
@@ -126,7 +126,7 @@ public static class BalancePlanner
             }
             else
             {
-                moved |= TryGive(map, source, target, lists[source], searchPositions);
+                moved |= TryMoveReplica(map, source, target, lists[source], searchPositions);
             }
         }
 
@@ -149,13 +149,13 @@ public static class BalancePlanner
         return best;
     }
 
-    private static bool TryGive(ReplicaMap map, int source, int target, List<ReplicaMap.Place> list, Dictionary<(int, int), int> searchPositions)
+    private static bool TryMoveReplica(ReplicaMap map, int source, int target, List<ReplicaMap.Place> list, Dictionary<(int, int), int> searchPositions)
     {
         for (var next = searchPositions.GetValueOrDefault((source, target)); next < list.Count; next++)
         {
             var partition = list[next];
             var at = Array.IndexOf(partition.Replicas, source);
-            if (at >= 0 && !partition.Has(target) && KeepsSpread(map, partition.Replicas, at, target))
+            if (at >= 0 && !partition.Has(target) && KeepsRackSpread(map, partition.Replicas, at, target))
             {
                 map.Replace(partition, at, target);
                 searchPositions[(source, target)] = next + 1;
@@ -167,15 +167,15 @@ public static class BalancePlanner
         return false;
     }
 
-    private static bool KeepsSpread(ReplicaMap map, ReadOnlySpan<int> replicas, int at, int target)
+    private static bool KeepsRackSpread(ReplicaMap map, ReadOnlySpan<int> replicas, int at, int target)
     {
         Span<int> after = stackalloc int[replicas.Length];
         replicas.CopyTo(after);
         after[at] = target;
-        return map.Spread(after) >= map.Spread(replicas);
+        return map.CountRacks(after) >= map.CountRacks(replicas);
     }
 
-    private static List<ReplicaMap.Place>[] ListsOfTargets(ReplicaMap map)
+    private static List<ReplicaMap.Place>[] ListPartitionsByTarget(ReplicaMap map)
     {
         var lists = new List<ReplicaMap.Place>[map.Brokers];
         foreach (var broker in map.Targets)
@@ -195,7 +195,7 @@ public static class BalancePlanner
     }
 
     /// <summary>Where a preferred leader has too many partitions, prefers the replica with the fewest instead.</summary>
-    private static bool EvenLeaders(ReplicaMap map, int tolerance)
+    private static bool BalancePreferredLeaders(ReplicaMap map, int tolerance)
     {
         var moved = false;
         foreach (var partition in map.Partitions)

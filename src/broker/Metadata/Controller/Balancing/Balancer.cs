@@ -24,24 +24,24 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
     private const int MaxReordered = 500;
 
     private readonly BrokerUptimes _uptimes = new();
-    private readonly BalancerMoves _own = new();
+    private readonly BalancerMoves _ownMoves = new();
     private readonly Dictionary<int, string> _reported = [];
     private readonly Queue<PartitionMove> _planned = new();
-    private string _cluster = "";
+    private string _membership = "";
     private string _situation = "";
     private string _waitsFor = "";
     private TimeSpan _nextPlan;
-    private string? _evened;
+    private string? _balancedMembership;
 
     /// <summary>The changes that are due now, as the records of one decision.</summary>
     /// <param name="image">The controller's latest image, including its decisions of earlier rounds.</param>
     public IReadOnlyList<IMessage> Reconcile(MetadataImage image, ControllerContext context)
     {
         var now = clock();
-        _uptimes.Check(image, now);
+        _uptimes.TrackPresence(image, now);
         var progress = DecommissionProgress.Of(image);
         var changes = context.Changes(image, _ => true);
-        var (records, notes) = _own.Check(image, changes, now);
+        var (records, notes) = _ownMoves.ReconcileMoves(image, changes, now);
         foreach (var note in notes.Concat(ReportProgress(progress)))
         {
             log(note);
@@ -50,33 +50,33 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         var leaving = progress.Select(broker => broker.BrokerId).ToImmutableSortedSet();
         if (records.Count == 0 && !leaving.IsEmpty)
         {
-            records = LeaderDrain.Leave(image, context, leaving, MaxReordered);
+            records = LeaderDrain.MoveLeadersAway(image, context, leaving, MaxReordered);
         }
 
-        return records.Count == 0 ? Begin(image, changes, Goal(image, leaving, now), progress, now) : records;
+        return records.Count == 0 ? StartPlannedMoves(image, changes, UpdateGoal(image, leaving, now), progress, now) : records;
     }
 
     /// <summary>
     /// Evens out only when all brokers have been present for a while, and only once per change of brokers. Neither a broker that
     /// is down nor a new topic should cause a move.
     /// </summary>
-    private BalanceGoal Goal(MetadataImage image, ImmutableSortedSet<int> leaving, TimeSpan now)
+    private BalanceGoal UpdateGoal(MetadataImage image, ImmutableSortedSet<int> leaving, TimeSpan now)
     {
-        var settled = _uptimes.Since(now - BalancerSettings.Settle(image));
+        var settled = _uptimes.GetBrokersPresentSince(now - BalancerSettings.Settle(image));
         var staying = image.Brokers.Keys.Where(id => !leaving.Contains(id)).ToList();
-        _cluster = string.Join(' ',
+        _membership = string.Join(' ',
             staying.Select(id => $"{id}@{settled.GetValueOrDefault(id, -1)}{(image.Brokers[id].IsCordoned ? " cordoned" : "")}"));
         var isEnabled = BalancerSettings.IsEnabled(image);
         if (!isEnabled)
         {
-            _evened = null;
+            _balancedMembership = null;
         }
 
-        var isDue = isEnabled && _evened != _cluster;
+        var isDue = isEnabled && _balancedMembership != _membership;
         ImmutableSortedSet<int> resting = [.. staying.Where(id => !settled.ContainsKey(id))];
         ReportWaiting(isDue ? string.Join(',', resting) : "");
-        var goal = new BalanceGoal(leaving, isDue && resting.IsEmpty) { Resting = resting, IsHeld = _own.IsHeld };
-        var situation = $"{_cluster} without {string.Join(' ', leaving)}, {goal.Even}";
+        var goal = new BalanceGoal(leaving, isDue && resting.IsEmpty) { Resting = resting, IsHeld = _ownMoves.IsHeld };
+        var situation = $"{_membership} without {string.Join(' ', leaving)}, {goal.Even}";
         if (_situation != situation)
         {
             _situation = situation;
@@ -87,7 +87,7 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         return goal;
     }
 
-    private List<IMessage> Begin(
+    private List<IMessage> StartPlannedMoves(
         MetadataImage image, PartitionChanges changes, BalanceGoal goal, ImmutableArray<DecommissionProgress> progress, TimeSpan now)
     {
         if (!goal.Even && progress.All(broker => broker.IsEmpty))
@@ -97,14 +97,14 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
 
         if (_planned.Count == 0 && now >= _nextPlan)
         {
-            Plan(image, goal, now);
+            PlanMoves(image, goal, now);
         }
 
         var records = new List<IMessage>();
-        var freeSlots = _planned.Count == 0 ? 0 : BalancerSettings.PartitionsInFlight(image) - UnderWay(image);
+        var freeSlots = _planned.Count == 0 ? 0 : BalancerSettings.PartitionsInFlight(image) - CountRunningReassignments(image);
         while (freeSlots > 0 && records.Count < MaxReordered && _planned.TryDequeue(out var move))
         {
-            if (TryBegin(image, changes, goal, move) is { } record)
+            if (TryStartMove(image, changes, goal, move) is { } record)
             {
                 records.Add(record);
                 if (move.Copies)
@@ -117,7 +117,7 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         return records;
     }
 
-    private void Plan(MetadataImage image, BalanceGoal goal, TimeSpan now)
+    private void PlanMoves(MetadataImage image, BalanceGoal goal, TimeSpan now)
     {
         var plan = BalancePlanner.Plan(image, goal);
         foreach (var move in plan)
@@ -130,13 +130,13 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
             _nextPlan = now + PlanPause;
             if (goal.Even)
             {
-                _evened = _cluster;
+                _balancedMembership = _membership;
             }
         }
     }
 
     /// <returns>Null if the partition has changed since the move was planned.</returns>
-    private PartitionChangeRecord? TryBegin(MetadataImage image, PartitionChanges changes, BalanceGoal goal, PartitionMove move)
+    private PartitionChangeRecord? TryStartMove(MetadataImage image, PartitionChanges changes, BalanceGoal goal, PartitionMove move)
     {
         if (image.FindTopic(move.TopicId) is not { } topic || topic.Find(move.Partition) is not { } partition)
         {
@@ -150,10 +150,10 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
         }
 
         var begun = Reassignment.Begin(partition, move.To);
-        var record = changes.Move(topic, move.Partition, partition, begun);
+        var record = changes.ChangePartition(topic, move.Partition, partition, begun);
         if (record is not null && move.Copies)
         {
-            _own.Add(move, begun);
+            _ownMoves.Add(move, begun);
         }
 
         return record;
@@ -163,7 +163,7 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
     /// Counts the running reassignments, including an operator's, because they share the network. A reassignment that waits for an absent broker uses
     /// no network and may wait forever. It counts only if this controller started it, because the controller cancels its own in time.
     /// </summary>
-    private int UnderWay(MetadataImage image)
+    private int CountRunningReassignments(MetadataImage image)
     {
         var count = 0;
         foreach (var topic in image.TopicsById.Values)
@@ -177,7 +177,7 @@ public sealed class Balancer(Func<TimeSpan> clock, Action<string> log)
                 }
 
                 var isCopying = adding.All(id => image.Brokers.TryGetValue(id, out var broker) && !broker.Fenced);
-                if (isCopying || _own.Has(topic.Id, index))
+                if (isCopying || _ownMoves.Has(topic.Id, index))
                 {
                     count++;
                 }

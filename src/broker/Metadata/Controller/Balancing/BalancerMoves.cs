@@ -33,7 +33,7 @@ internal sealed class BalancerMoves
 
     /// <summary>Checks the state of each move.</summary>
     /// <returns>The records that cancel moves that cannot finish, and a log message for each move that was cancelled or redirected.</returns>
-    public (List<IMessage> Records, List<string> Notes) Check(MetadataImage image, PartitionChanges changes, TimeSpan now)
+    public (List<IMessage> Records, List<string> Notes) ReconcileMoves(MetadataImage image, PartitionChanges changes, TimeSpan now)
     {
         var records = new List<IMessage>();
         var notes = new List<string>();
@@ -57,9 +57,9 @@ internal sealed class BalancerMoves
                 notes.Add($"{tracked.Move.Topic}-{tracked.Move.Partition}: somebody else called the move off, or sent it elsewhere; "
                     + $"it stays so for {Respect.TotalMinutes} minutes");
             }
-            else if (IsHopeless(image, key, tracked, now)
+            else if (ShouldCancelMove(image, key, tracked, now)
                 && Reassignment.Cancel(partition) is { } before
-                && changes.Move(topic!, key.Partition, partition, before) is { } record)
+                && changes.ChangePartition(topic!, key.Partition, partition, before) is { } record)
             {
                 _moves.Remove(key);
                 records.Add(record);
@@ -71,7 +71,7 @@ internal sealed class BalancerMoves
         return (records, notes);
     }
 
-    private bool IsHopeless(MetadataImage image, (Guid, int) key, Own tracked, TimeSpan now)
+    private bool ShouldCancelMove(MetadataImage image, (Guid, int) key, Own tracked, TimeSpan now)
     {
         if (tracked.Adding.Any(id => !image.Brokers.ContainsKey(id) || BalancerSettings.IsLeaving(image, id)))
         {
@@ -90,13 +90,13 @@ internal sealed class BalancerMoves
     }
 
     private static bool IsActive(PartitionRegistration partition, Own tracked) =>
-        SameBrokers(partition.AddingReplicas, tracked.Adding) && Goes(partition, tracked);
+        AreSameBrokers(partition.AddingReplicas, tracked.Adding) && HasPlannedTarget(partition, tracked);
 
     private static bool HasEnded(PartitionRegistration partition, Own tracked) =>
-        !Reassignment.IsInProgress(partition) && SameBrokers(partition.Replicas, tracked.Move.To);
+        !Reassignment.IsInProgress(partition) && AreSameBrokers(partition.Replicas, tracked.Move.To);
 
-    private static bool Goes(PartitionRegistration partition, Own tracked) =>
-        SameBrokers([.. partition.Replicas.Except(partition.RemovingReplicas)], tracked.Move.To);
+    private static bool HasPlannedTarget(PartitionRegistration partition, Own tracked) =>
+        AreSameBrokers([.. partition.Replicas.Except(partition.RemovingReplicas)], tracked.Move.To);
 
-    private static bool SameBrokers(ImmutableArray<int> one, ImmutableArray<int> other) => one.Length == other.Length && one.All(other.Contains);
+    private static bool AreSameBrokers(ImmutableArray<int> one, ImmutableArray<int> other) => one.Length == other.Length && one.All(other.Contains);
 }

@@ -8,17 +8,17 @@ namespace Milena.Metadata.Controller.Balancing;
 /// <summary>The balancer's settings in an image: whether it is enabled, its pace, and which brokers are decommissioned.</summary>
 public static class BalancerSettings
 {
-    public static bool IsEnabled(MetadataImage image) => bool.Parse(Of(image, OwnBrokerSettings.BalancerEnable));
+    public static bool IsEnabled(MetadataImage image) => bool.Parse(GetClusterSetting(image, OwnBrokerSettings.BalancerEnable));
 
     public static int PartitionsInFlight(MetadataImage image) =>
-        int.Parse(Of(image, OwnBrokerSettings.PartitionsInFlight), CultureInfo.InvariantCulture);
+        int.Parse(GetClusterSetting(image, OwnBrokerSettings.PartitionsInFlight), CultureInfo.InvariantCulture);
 
     public static TimeSpan Settle(MetadataImage image) =>
-        TimeSpan.FromMilliseconds(Math.Min(long.Parse(Of(image, OwnBrokerSettings.SettleMs), CultureInfo.InvariantCulture), int.MaxValue));
+        TimeSpan.FromMilliseconds(Math.Min(long.Parse(GetClusterSetting(image, OwnBrokerSettings.SettleMs), CultureInfo.InvariantCulture), int.MaxValue));
 
     /// <summary>How long a returning broker waits before it takes its leaderships back. Negative: until the next periodic rebalance.</summary>
     public static TimeSpan LeaderReturn(MetadataImage image) =>
-        TimeSpan.FromMilliseconds(int.Parse(Of(image, OwnBrokerSettings.LeaderReturnMs), CultureInfo.InvariantCulture));
+        TimeSpan.FromMilliseconds(int.Parse(GetClusterSetting(image, OwnBrokerSettings.LeaderReturnMs), CultureInfo.InvariantCulture));
 
     /// <summary>Whether the broker is to be emptied.</summary>
     public static bool IsLeaving(MetadataImage image, int brokerId) =>
@@ -27,6 +27,6 @@ public static class BalancerSettings
     /// <summary>The registered brokers that are to be emptied.</summary>
     public static ImmutableSortedSet<int> Leaving(MetadataImage image) => [.. image.Brokers.Keys.Where(id => IsLeaving(image, id))];
 
-    private static string Of(MetadataImage image, string name) =>
+    private static string GetClusterSetting(MetadataImage image, string name) =>
         image.ConfigOf(ConfigResource.AllBrokers).GetValueOrDefault(name) ?? DynamicBrokerSettings.Find(name)!.Default!;
 }

@@ -10,7 +10,7 @@ internal sealed class BrokerUptimes
     private readonly Dictionary<int, (long Epoch, TimeSpan Since)> _present = [];
 
     /// <param name="now">From a monotonic clock with any origin.</param>
-    public void Check(MetadataImage image, TimeSpan now)
+    public void TrackPresence(MetadataImage image, TimeSpan now)
     {
         foreach (var id in _present.Keys
             .Where(id => !image.Brokers.TryGetValue(id, out var broker) || !IsPresent(broker) || broker.Epoch != _present[id].Epoch).ToList())
@@ -25,7 +25,7 @@ internal sealed class BrokerUptimes
     }
 
     /// <summary>The brokers that have been present since that time or longer, each with its broker epoch.</summary>
-    public ImmutableSortedDictionary<int, long> Since(TimeSpan time) =>
+    public ImmutableSortedDictionary<int, long> GetBrokersPresentSince(TimeSpan time) =>
         _present.Where(pair => pair.Value.Since <= time).ToImmutableSortedDictionary(pair => pair.Key, pair => pair.Value.Epoch);
 
     public static bool IsPresent(BrokerRegistration broker) => !broker.Fenced && !broker.InControlledShutdown;

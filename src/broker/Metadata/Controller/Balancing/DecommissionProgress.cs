@@ -42,7 +42,7 @@ public sealed record DecommissionProgress(int BrokerId, int Replicas, int Moving
                 {
                     if (found.TryGetValue(id, out var progress))
                     {
-                        found[id] = progress.And(partition, leaving, targetBrokers);
+                        found[id] = progress.CountPartition(partition, leaving, targetBrokers);
                     }
                 }
             }
@@ -51,7 +51,7 @@ public sealed record DecommissionProgress(int BrokerId, int Replicas, int Moving
         return [.. leaving.Select(id => found[id])];
     }
 
-    private DecommissionProgress And(PartitionRegistration partition, ImmutableSortedSet<int> leaving, HashSet<int> targetBrokers)
+    private DecommissionProgress CountPartition(PartitionRegistration partition, ImmutableSortedSet<int> leaving, HashSet<int> targetBrokers)
     {
         var counted = this with { Replicas = Replicas + 1 };
         if (Reassignment.IsInProgress(partition))

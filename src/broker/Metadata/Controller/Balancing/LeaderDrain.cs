@@ -12,7 +12,7 @@ internal static class LeaderDrain
     /// brokers move to the end of the replica list.
     /// </summary>
     /// <param name="max">The most changes in one round, so that not all leaders move at once.</param>
-    public static List<IMessage> Leave(MetadataImage image, ControllerContext context, ImmutableSortedSet<int> leaving, int max)
+    public static List<IMessage> MoveLeadersAway(MetadataImage image, ControllerContext context, ImmutableSortedSet<int> leaving, int max)
     {
         var changes = context.Changes(image, id => !leaving.Contains(id));
         var records = new List<IMessage>();
@@ -33,8 +33,8 @@ internal static class LeaderDrain
                     continue;
                 }
 
-                var reordered = Reassignment.Begin(partition, StayingFirst(partition, leaving));
-                if (changes.Move(topic, index, partition, reordered) is { } record)
+                var reordered = Reassignment.Begin(partition, OrderLeavingBrokersLast(partition, leaving));
+                if (changes.ChangePartition(topic, index, partition, reordered) is { } record)
                 {
                     records.Add(record);
                 }
@@ -44,7 +44,7 @@ internal static class LeaderDrain
         return records;
     }
 
-    private static ImmutableArray<int> StayingFirst(PartitionRegistration partition, ImmutableSortedSet<int> leaving) =>
+    private static ImmutableArray<int> OrderLeavingBrokersLast(PartitionRegistration partition, ImmutableSortedSet<int> leaving) =>
         [.. partition.Replicas.Where(id => !leaving.Contains(id)), .. partition.Replicas.Where(leaving.Contains)];
 
     private static bool MayLead(MetadataImage image, PartitionRegistration partition, int id) =>

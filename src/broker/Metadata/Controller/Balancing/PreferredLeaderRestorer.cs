@@ -72,7 +72,7 @@ public sealed class PreferredLeaderRestorer(Func<TimeSpan> clock)
                 {
                     due.Remove(preferred);
                 }
-                else if (changes.Prefer(topic, index, partition) is { } record)
+                else if (changes.ElectPreferredLeader(topic, index, partition) is { } record)
                 {
                     found.Add((preferred, record));
                 }

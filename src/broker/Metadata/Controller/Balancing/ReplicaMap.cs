@@ -12,16 +12,16 @@ internal sealed class ReplicaMap
 
     public ReplicaMap(MetadataImage image, BalanceGoal goal)
     {
-        _ids = [.. image.Brokers.Keys.Union(Holders(image)).Order()];
+        _ids = [.. image.Brokers.Keys.Union(ListReplicaBrokers(image)).Order()];
         var racks = image.Brokers.Values.Select(broker => broker.Rack ?? "").Distinct().Order(StringComparer.Ordinal).ToList();
         _racks = [.. _ids.Select(id =>
             image.Brokers.TryGetValue(id, out var broker) ? racks.BinarySearch(broker.Rack ?? "", StringComparer.Ordinal) : NoRack)];
         IsLeaving = [.. _ids.Select(id => goal.Leaving.Contains(id) || (goal.Even && !image.Brokers.ContainsKey(id)))];
-        Targets = [.. Enumerable.Range(0, _ids.Length).Where(broker => Takes(image, goal, _ids[broker]))];
+        Targets = [.. Enumerable.Range(0, _ids.Length).Where(broker => AcceptsReplicas(image, goal, _ids[broker]))];
         IsTarget = [.. Enumerable.Range(0, _ids.Length).Select(Targets.Contains)];
         Held = new int[_ids.Length];
         Preferred = new int[_ids.Length];
-        Partitions = Load(image, goal);
+        Partitions = LoadMovablePartitions(image, goal);
     }
 
     private const int NoRack = -1;
@@ -50,7 +50,7 @@ internal sealed class ReplicaMap
     {
         public int[] Replicas { get; } = replicas;
 
-        public ulong Order { get; } = OrderOf(topic, index);
+        public ulong Order { get; } = ComputeSortKey(topic, index);
 
         public bool Has(int broker) => Array.IndexOf(Replicas, broker) >= 0;
 
@@ -61,7 +61,7 @@ internal sealed class ReplicaMap
         public (string, int) Name => (topic.Name, index);
 
         /// <summary>Spaces a topic's partitions evenly around a circle; each topic starts at a different point.</summary>
-        private static ulong OrderOf(TopicImage topic, int index)
+        private static ulong ComputeSortKey(TopicImage topic, int index)
         {
             Span<byte> id = stackalloc byte[16];
             topic.Id.TryWriteBytes(id);
@@ -71,7 +71,7 @@ internal sealed class ReplicaMap
     }
 
     /// <summary>On how many racks the replicas lie.</summary>
-    public int Spread(ReadOnlySpan<int> replicas)
+    public int CountRacks(ReadOnlySpan<int> replicas)
     {
         var spread = 0;
         for (var at = 0; at < replicas.Length; at++)
@@ -125,7 +125,7 @@ internal sealed class ReplicaMap
     }
 
     /// <summary>The changed partitions: first those that move off a leaving broker, last those whose replicas are only reordered.</summary>
-    public ImmutableArray<PartitionMove> Moves()
+    public ImmutableArray<PartitionMove> ListMoves()
     {
         var changed = Partitions
             .Select(place => place.To([.. place.Replicas.Select(broker => _ids[broker])]))
@@ -144,16 +144,16 @@ internal sealed class ReplicaMap
         return drainsLeavingBroker ? 0 : 1;
     }
 
-    private static IEnumerable<int> Holders(MetadataImage image) =>
+    private static IEnumerable<int> ListReplicaBrokers(MetadataImage image) =>
         image.TopicsById.Values.SelectMany(topic => topic.Partitions).SelectMany(partition => partition.Replicas);
 
-    private static bool Takes(MetadataImage image, BalanceGoal goal, int id) =>
+    private static bool AcceptsReplicas(MetadataImage image, BalanceGoal goal, int id) =>
         image.Brokers.TryGetValue(id, out var broker)
             && PartitionAssignment.AcceptsReplicas(image, broker)
             && !goal.Leaving.Contains(id)
             && !goal.Resting.Contains(id);
 
-    private List<Place> Load(MetadataImage image, BalanceGoal goal)
+    private List<Place> LoadMovablePartitions(MetadataImage image, BalanceGoal goal)
     {
         var places = new List<Place>();
         foreach (var topic in image.TopicsById.Values)

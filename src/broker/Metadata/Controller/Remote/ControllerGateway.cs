@@ -35,7 +35,7 @@ public sealed class ControllerGateway : ReceiveActor
             || !ApiCatalog.TryReadRequest(query.ApiKey, query.ApiVersion, query.Body, out var request))
         {
             _logger.Warning("{0} sent a request of key {1} in version {2} that cannot be read here", Sender, query.ApiKey, query.ApiVersion);
-            Sender.Tell(Rejection(
+            Sender.Tell(CreateRejection(
                 query, ControllerOutcome.Failed,
                 $"The controller cannot read a request of key {query.ApiKey} in version {query.ApiVersion}."));
             return;
@@ -43,7 +43,7 @@ public sealed class ControllerGateway : ReceiveActor
 
         if (_controller.DecideHere(request) is not { } decision)
         {
-            Sender.Tell(Rejection(query, ControllerOutcome.NotController, "This node does not lead the metadata quorum."));
+            Sender.Tell(CreateRejection(query, ControllerOutcome.NotController, "This node does not lead the metadata quorum."));
             return;
         }
 
@@ -60,15 +60,15 @@ public sealed class ControllerGateway : ReceiveActor
         }
         catch (Exception e) when (e is NotControllerException or Storage.LogIOException)
         {
-            return Rejection(request, ControllerOutcome.NotController, e.Message);
+            return CreateRejection(request, ControllerOutcome.NotController, e.Message);
         }
         catch (Exception e)
         {
             // The controller has logged the error. The sender is waiting and needs a response.
-            return Rejection(request, ControllerOutcome.Failed, e.Message);
+            return CreateRejection(request, ControllerOutcome.Failed, e.Message);
         }
     }
 
-    private static ControllerResponse Rejection(ControllerRequest request, ControllerOutcome outcome, string reason) =>
+    private static ControllerResponse CreateRejection(ControllerRequest request, ControllerOutcome outcome, string reason) =>
         new(request.Id, outcome, -1, default, reason);
 }

@@ -42,7 +42,7 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
         Receive<Ask>(OnAsk);
         Receive<ControllerResponse>(OnResponse);
         Receive<ControllerAt>(at => OnControllerAt(at.Address));
-        Receive<ForgetLate>(_ => OnForgetLate());
+        Receive<ForgetLate>(_ => ExpireOverdueRequests());
         Timers!.StartPeriodicTimer("late", new ForgetLate(), MaxDuration / 4);
     }
 
@@ -52,7 +52,7 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
 
     protected override void PostStop()
     {
-        FailAll("The node stops.");
+        FailWaitingRequests("The node stops.");
         base.PostStop();
     }
 
@@ -97,7 +97,7 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
         switch (result.Outcome)
         {
             case ControllerOutcome.Decided when ApiCatalog.TryReadResponse(waiting.ApiKey, waiting.ApiVersion, result.Body, out var response):
-                _ = CompleteAsync(waiting.Reply, response, result.Offset);
+                _ = CompleteWhenAppliedAsync(waiting.Reply, response, result.Offset);
                 break;
             case ControllerOutcome.NotController:
                 waiting.Reply.SetException(new NotControllerException(result.Reason));
@@ -110,7 +110,7 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
     }
 
     /// <summary>Delays the response until the decision is visible in this node's image.</summary>
-    private async Task CompleteAsync(TaskCompletionSource<IResponseMessage> reply, IResponseMessage response, long offset)
+    private async Task CompleteWhenAppliedAsync(TaskCompletionSource<IResponseMessage> reply, IResponseMessage response, long offset)
     {
         await _metadata.WhenAppliedAsync(offset);
         reply.TrySetResult(response);
@@ -125,10 +125,10 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
 
         _address = address;
         _gateway = address is null ? null : Context.ActorSelection(new RootActorPath(address) / "user" / ControllerGateway.Name);
-        FailAll("The controller has changed meanwhile.");
+        FailWaitingRequests("The controller has changed meanwhile.");
     }
 
-    private void OnForgetLate()
+    private void ExpireOverdueRequests()
     {
         foreach (var (id, waiting) in _waiting.Where(pair => _time.GetElapsedTime(pair.Value.AskedAt) > MaxDuration).ToList())
         {
@@ -137,7 +137,7 @@ public sealed class ControllerLink : ReceiveActor, IWithTimers
         }
     }
 
-    private void FailAll(string reason)
+    private void FailWaitingRequests(string reason)
     {
         foreach (var waiting in _waiting.Values)
         {

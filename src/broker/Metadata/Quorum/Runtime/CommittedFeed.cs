@@ -25,15 +25,15 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
 
     private readonly Lock _lock = new();
     private readonly LinkedList<Event> _events = [];
-    private readonly SemaphoreSlim _wanted = new(0);
+    private readonly SemaphoreSlim _workAvailable = new(0);
     private long _applied;
     private long _replacedBelow;
     private long _bytesSinceSnapshot;
     private Task _running = Task.CompletedTask;
 
-    public void Start() => _running = SupervisedLoop.Ends(Fail).StartThread("milena.metadata", Run, CancellationToken.None);
+    public void Start() => _running = SupervisedLoop.Ends(StopAfterFailure).StartThread("milena.metadata", RunDeliveryLoop, CancellationToken.None);
 
-    public void Decided(long highWatermark) => Add(new Event.Decided(highWatermark));
+    public void Decided(long highWatermark) => EnqueueEvent(new Event.Decided(highWatermark));
 
     /// <summary>Bytes of delivered records that no snapshot of this replica contains.</summary>
     public long BytesSinceSnapshot => Interlocked.Read(ref _bytesSinceSnapshot);
@@ -41,25 +41,25 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
     /// <summary>A snapshot replaces the log below its end. Call this before those records are deleted from the log.</summary>
     public void Replaced(Snapshot snapshot)
     {
-        Add(new Event.Replaced(snapshot));
+        EnqueueEvent(new Event.Replaced(snapshot));
         Volatile.Write(ref _replacedBelow, snapshot.Id.EndOffset);
     }
 
     public void SnapshotWritten(long endOffset) =>
         Interlocked.Exchange(ref _bytesSinceSnapshot, log.BytesBetween(endOffset, Volatile.Read(ref _applied)));
 
-    public void BecameLeader(int epoch) => Add(new Event.BecameLeader(epoch));
+    public void BecameLeader(int epoch) => EnqueueEvent(new Event.BecameLeader(epoch));
 
-    public void LostLeadership(Exception? cause) => Add(new Event.LostLeadership(cause));
+    public void LostLeadership(Exception? cause) => EnqueueEvent(new Event.LostLeadership(cause));
 
     /// <summary>Completes when all earlier events have been delivered.</summary>
     public Task StopAsync()
     {
-        Add(new Event.Stop());
+        EnqueueEvent(new Event.Stop());
         return _running;
     }
 
-    private void Add(Event next)
+    private void EnqueueEvent(Event next)
     {
         lock (_lock)
         {
@@ -73,21 +73,21 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
             _events.AddLast(next);
         }
 
-        _wanted.Release();
+        _workAvailable.Release();
     }
 
     /// <summary>Stops the replica: the image must not skip a record that could not be read or applied.</summary>
-    private void Fail(Exception cause)
+    private void StopAfterFailure(Exception cause)
     {
         failed(cause);
         listener.LostLeadership(cause);
     }
 
-    private void Run()
+    private void RunDeliveryLoop()
     {
         while (true)
         {
-            _wanted.Wait();
+            _workAvailable.Wait();
             Event next;
             lock (_lock)
             {
@@ -109,10 +109,10 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
         switch (next)
         {
             case Event.Decided decided:
-                Apply(decided.HighWatermark);
+                DeliverCommitted(decided.HighWatermark);
                 break;
             case Event.Replaced replaced:
-                Apply(replaced.Snapshot);
+                DeliverCommitted(replaced.Snapshot);
                 break;
             case Event.BecameLeader became:
                 listener.BecameLeader(became.Epoch);
@@ -123,14 +123,14 @@ internal sealed class CommittedFeed(QuorumLog log, IMetadataLogListener listener
         }
     }
 
-    private void Apply(Snapshot snapshot)
+    private void DeliverCommitted(Snapshot snapshot)
     {
         listener.Committed(snapshot.Records, snapshot.Id.EndOffset - 1, snapshot.Id.Epoch, isSnapshot: true);
         Volatile.Write(ref _applied, snapshot.Id.EndOffset);
         Interlocked.Exchange(ref _bytesSinceSnapshot, 0);
     }
 
-    private void Apply(long highWatermark)
+    private void DeliverCommitted(long highWatermark)
     {
         // Stop if a queued snapshot covers the rest, because the log may no longer have those records.
         while (_applied < highWatermark && _applied >= Volatile.Read(ref _replacedBelow))

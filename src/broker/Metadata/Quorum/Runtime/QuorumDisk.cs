@@ -12,7 +12,7 @@ internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Ac
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly Lock _lock = new();
-    private readonly SemaphoreSlim _wanted = new(0);
+    private readonly SemaphoreSlim _workAvailable = new(0);
     private (long Version, ElectionState State)? _election;
     private (int Generation, long EndOffset)? _flush;
     private (int Generation, long EndOffset)? _flushing;
@@ -20,7 +20,7 @@ internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Ac
     private volatile bool _stopping;
     private Task _running = Task.CompletedTask;
 
-    public void Start() => _running = SupervisedLoop.Ends(failed).StartThread("milena.quorum-disk", Run, CancellationToken.None);
+    public void Start() => _running = SupervisedLoop.Ends(failed).StartThread("milena.quorum-disk", RunWriteLoop, CancellationToken.None);
 
     public void Write(long version, ElectionState state)
     {
@@ -29,7 +29,7 @@ internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Ac
             _election = (version, state);
         }
 
-        _wanted.Release();
+        _workAvailable.Release();
     }
 
     /// <param name="endOffset">The current end of the log in that generation.</param>
@@ -47,7 +47,7 @@ internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Ac
             _extent = extent;
         }
 
-        _wanted.Release();
+        _workAvailable.Release();
     }
 
     /// <summary>Stops after the current operation. Pending requests are dropped.</summary>
@@ -58,15 +58,15 @@ internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Ac
             _stopping = true;
         }
 
-        _wanted.Release();
+        _workAvailable.Release();
         return _running;
     }
 
-    private void Run()
+    private void RunWriteLoop()
     {
         while (true)
         {
-            _wanted.Wait();
+            _workAvailable.Wait();
             (long Version, ElectionState State)? election;
             LogExtent? extent;
             lock (_lock)
@@ -87,7 +87,7 @@ internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Ac
         }
     }
 
-    private void OutlastShortage(Action write)
+    private void RetryDuringShortage(Action write)
     {
         for (var retries = 0; ; retries++)
         {
@@ -108,14 +108,14 @@ internal sealed class QuorumDisk(QuorumLog log, Action<long> electionWritten, Ac
         // Votes first: an election waits for them.
         if (election is { } state)
         {
-            OutlastShortage(() => log.WriteElectionState(state.State));
+            RetryDuringShortage(() => log.WriteElectionState(state.State));
             electionWritten(state.Version);
         }
 
         if (_flushing is { } target)
         {
-            OutlastShortage(log.Flush);
-            OutlastShortage(() => log.WriteExtent(extent!));
+            RetryDuringShortage(log.Flush);
+            RetryDuringShortage(() => log.WriteExtent(extent!));
             lock (_lock)
             {
                 _flushing = null;

@@ -35,7 +35,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     private readonly QuorumDisk _disk;
     private readonly ITimer _timer;
     private readonly Dictionary<long, TaskCompletionSource<IResponseMessage?>> _requests = [];
-    private readonly List<Task> _farewells = [];
+    private readonly List<Task> _endEpochSends = [];
     private readonly ChangeSignal _changed = new();
 
     /// <summary>The batches that this leader has appended and not yet committed: the end offset of each, and when it was appended.</summary>
@@ -67,11 +67,11 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         log.BeginCheckpoints(_machine.Log.ExtentOf(configuration.Self.Key));
         _disk = new QuorumDisk(
             log,
-            version => Do(machine => machine.ElectionStateWritten(version, NowMs)),
-            (generation, offset) => Do(machine => machine.Flushed(generation, offset, NowMs)),
-            Fail);
-        transport.Rejected += peer => Do(machine => machine.OnPeerDown(peer, NowMs));
-        _timer = environment.Clock.CreateTimer(_ => Do(machine => machine.Tick(NowMs)), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+            version => DriveMachine(machine => machine.ElectionStateWritten(version, NowMs)),
+            (generation, offset) => DriveMachine(machine => machine.Flushed(generation, offset, NowMs)),
+            StopAfterFailure);
+        transport.Rejected += peer => DriveMachine(machine => machine.OnPeerDown(peer, NowMs));
+        _timer = environment.Clock.CreateTimer(_ => DriveMachine(machine => machine.Tick(NowMs)), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     public long EndOffset
@@ -152,7 +152,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
 
     public void Start(IMetadataLogListener listener)
     {
-        _feed = new CommittedFeed(_log, listener, Fail);
+        _feed = new CommittedFeed(_log, listener, StopAfterFailure);
         if (_log.TakeRestored() is { } restored)
         {
             _feed.Replaced(restored);
@@ -161,7 +161,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         _feed.Start();
         _disk.Start();
         _transport.Serve(RequestAsync);
-        Do(machine => machine.Tick(NowMs));
+        DriveMachine(machine => machine.Tick(NowMs));
     }
 
     public long Append(int epoch, IReadOnlyList<IMessage> records)
@@ -178,7 +178,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
             }
 
             long? offset = null;
-            Do(machine =>
+            DriveMachine(machine =>
             {
                 offset = machine.Append(epoch, batch, NowMs);
                 if (offset is not null)
@@ -248,7 +248,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
 
             var id = ++_lastRequest;
             _requests.Add(id, reply);
-            Do(machine => machine.Receive(id, request, NowMs));
+            DriveMachine(machine => machine.Receive(id, request, NowMs));
         }
 
         return await reply.Task.WaitAsync(stopping);
@@ -293,11 +293,11 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     /// <summary>Hands over leadership if this replica leads, then flushes and closes the log.</summary>
     public async ValueTask DisposeAsync()
     {
-        Do(machine => machine.ResignLeadership(NowMs));
+        DriveMachine(machine => machine.ResignLeadership(NowMs));
         Task[] farewells;
         lock (_lock)
         {
-            farewells = [.. _farewells];
+            farewells = [.. _endEpochSends];
         }
 
         // This wait is bounded: each request has a timeout.
@@ -357,7 +357,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     }
 
     /// <summary>The only way into the machine: applies one input, then performs the resulting actions.</summary>
-    private void Do(Action<QuorumMachine> input)
+    private void DriveMachine(Action<QuorumMachine> input)
     {
         lock (_lock)
         {
@@ -373,13 +373,13 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                 input(_machine);
                 foreach (var output in _machine.Drain())
                 {
-                    Perform(output);
+                    PerformOutput(output);
                 }
             }
             catch (Exception e)
             {
                 // Stop after a bug as after a disk failure: a replica in an unknown state must not vote or acknowledge.
-                Fail(e);
+                StopAfterFailure(e);
                 return;
             }
 
@@ -394,8 +394,8 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                 QuorumEvents.Repaired(_environment.Logger, log.FlushedOffset);
             }
 
-            LogRole();
-            WakeAt(_machine.NextDeadlineMs);
+            LogRoleChange();
+            ScheduleTick(_machine.NextDeadlineMs);
             if (Membership != before)
             {
                 _changed.Notify();
@@ -403,11 +403,11 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         }
     }
 
-    private void WakeAt(long deadlineMs) => _timer.Change(
+    private void ScheduleTick(long deadlineMs) => _timer.Change(
         deadlineMs == long.MaxValue ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(Math.Max(0, deadlineMs - NowMs)),
         Timeout.InfiniteTimeSpan);
 
-    private void LogRole()
+    private void LogRoleChange()
     {
         if ((_loggedRole, _loggedEpoch) != (_machine.Role, _machine.Epoch))
         {
@@ -418,20 +418,20 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         }
     }
 
-    private void Perform(QuorumOutput output)
+    private void PerformOutput(QuorumOutput output)
     {
         switch (output)
         {
             case QuorumOutput.Send send:
-                Send(send);
+                SendInBackground(send);
                 break;
             case QuorumOutput.Respond response:
-                Reply(response.RequestId, response.Response);
+                CompleteRequest(response.RequestId, response.Response);
                 break;
             case QuorumOutput.RespondWithRecords response:
                 var bytes = _log.Read(response.FromOffset, _machine.Log.EndOffset, response.MaxBytes);
                 response.Response.Responses[0].Partitions[0].Records = new Records(bytes);
-                Reply(response.RequestId, response.Response);
+                CompleteRequest(response.RequestId, response.Response);
                 break;
             case QuorumOutput.RespondWithSnapshot response:
                 if (response.Position == 0 && response.Snapshot == _machine.Log.Snapshot)
@@ -440,10 +440,10 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                 }
 
                 var (size, piece) = _log.ReadSnapshot(response.Snapshot, response.Position, response.MaxBytes);
-                Reply(response.RequestId, response.Fill(size, piece));
+                CompleteRequest(response.RequestId, response.Fill(size, piece));
                 break;
             case QuorumOutput.Drop drop:
-                Reply(drop.RequestId, null);
+                CompleteRequest(drop.RequestId, null);
                 break;
             case QuorumOutput.Append append:
                 _log.Append(append.Batches.Span);
@@ -466,7 +466,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
             case QuorumOutput.FreezeSnapshot:
                 var part = _part!;
                 _part = null;
-                _freezing = OwnThreads.Run(() => Freeze(part));
+                _freezing = OwnThreads.Run(() => FreezeFetchedSnapshot(part));
                 break;
             case QuorumOutput.ReplaceLog replace:
                 QuorumEvents.GoesOnFromSnapshot(_environment.Logger, _configuration.Self.Key, replace.Snapshot.FileName, _machine.Epoch);
@@ -495,7 +495,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
     }
 
     /// <summary>Validates a fetched snapshot, then makes it durable. Runs on its own thread, because it waits for the disk.</summary>
-    private void Freeze(SnapshotPart part)
+    private void FreezeFetchedSnapshot(SnapshotPart part)
     {
         using (part)
         {
@@ -504,7 +504,7 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                 if (!part.TryRead(out var snapshot, out var problem))
                 {
                     QuorumEvents.SnapshotRefused(_environment.Logger, _configuration.Self.Key, part.Id.FileName, problem);
-                    Do(machine => machine.SnapshotRejected(NowMs));
+                    DriveMachine(machine => machine.SnapshotRejected(NowMs));
                     return;
                 }
 
@@ -513,19 +513,19 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
                 lock (_lock)
                 {
                     _frozen = snapshot;
-                    Do(machine => machine.SnapshotFrozen(snapshot.Id, voters, NowMs));
+                    DriveMachine(machine => machine.SnapshotFrozen(snapshot.Id, voters, NowMs));
                     _frozen = null;
                 }
             }
             catch (Exception e)
             {
                 // The disk failed, or this version cannot read the image. The replica cannot continue without the snapshot.
-                Fail(e);
+                StopAfterFailure(e);
             }
         }
     }
 
-    private void Reply(long requestId, IResponseMessage? response)
+    private void CompleteRequest(long requestId, IResponseMessage? response)
     {
         if (_requests.Remove(requestId, out var reply))
         {
@@ -533,22 +533,22 @@ public sealed class ReplicatedMetadataLog : IMetadataLog
         }
     }
 
-    private void Send(QuorumOutput.Send send)
+    private void SendInBackground(QuorumOutput.Send send)
     {
         // A task of its own: the response must not come back into the machine in the middle of its outputs.
         var sending = Task.Run(async () =>
         {
             var response = await _transport.SendAsync(send.To, send.Request, TimeSpan.FromMilliseconds(_configuration.Settings.RequestTimeoutMs));
-            Do(machine => machine.OnResponse(send, response, NowMs));
+            DriveMachine(machine => machine.OnResponse(send, response, NowMs));
         });
         if (send.Request is EndQuorumEpochRequest)
         {
-            _farewells.RemoveAll(task => task.IsCompleted);
-            _farewells.Add(sending);
+            _endEpochSends.RemoveAll(task => task.IsCompleted);
+            _endEpochSends.Add(sending);
         }
     }
 
-    private void Fail(Exception cause)
+    private void StopAfterFailure(Exception cause)
     {
         lock (_lock)
         {

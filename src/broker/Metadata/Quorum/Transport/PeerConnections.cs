@@ -40,24 +40,24 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
             if (await QuorumFrames.ReadAsync(stream, MaxResponseBytes, cancel) is { } frame
                 && QuorumFrames.TryReadResponse(frame, key, correlation, out var response))
             {
-                Keep(stream);
+                ReturnToPool(stream);
                 stream = null;
                 return response;
             }
 
-            DropIdle();
+            CloseIdleConnections();
             return null;
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionRefused)
         {
-            DropIdle();
+            CloseIdleConnections();
             rejected();
             return null;
         }
         catch (Exception e) when (e is IOException or SocketException or OperationCanceledException or ObjectDisposedException)
         {
             // The quorum expects lost requests. The idle connections to this peer are probably broken too.
-            DropIdle();
+            CloseIdleConnections();
             return null;
         }
         finally
@@ -69,7 +69,7 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
     public void Dispose()
     {
         _disposed = true;
-        DropIdle();
+        CloseIdleConnections();
     }
 
     private async Task<Stream?> ConnectAsync(CancellationToken cancel)
@@ -107,7 +107,7 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
         }
     }
 
-    private void Keep(Stream stream)
+    private void ReturnToPool(Stream stream)
     {
         if (_disposed || _idle.Count >= MaxIdle)
         {
@@ -118,11 +118,11 @@ internal sealed class PeerConnections(string host, int port, StreamFactory secur
         _idle.Add(stream);
         if (_disposed)
         {
-            DropIdle();
+            CloseIdleConnections();
         }
     }
 
-    private void DropIdle()
+    private void CloseIdleConnections()
     {
         while (_idle.TryTake(out var stream))
         {

@@ -60,7 +60,7 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
     public event Action<QuorumPeer>? Rejected;
 
     public void Serve(QuorumRequestHandler handler) => _accepting = SupervisedLoop.Restarts((error, pause) => AcceptFailed(_logger, error, pause))
-        .WithBackoff(PauseAfterFailure, TimeSpan.FromSeconds(1), _time).RunAsync(() => AcceptAsync(handler), _stopping.Token);
+        .WithBackoff(PauseAfterFailure, TimeSpan.FromSeconds(1), _time).RunAsync(() => AcceptConnectionsAsync(handler), _stopping.Token);
 
     public async Task<IResponseMessage?> SendAsync(QuorumPeer to, IRequestMessage request, TimeSpan timeout)
     {
@@ -93,7 +93,7 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
         _stopping.Dispose();
     }
 
-    private async Task AcceptAsync(QuorumRequestHandler handler)
+    private async Task AcceptConnectionsAsync(QuorumRequestHandler handler)
     {
         while (!_stopping.IsCancellationRequested)
         {
@@ -117,13 +117,13 @@ public sealed partial class TcpQuorumTransport : IQuorumTransport
             }
 
             var id = _accepted++;
-            var served = ServeAsync(socket, handler);
+            var served = ServeConnectionAsync(socket, handler);
             _served[id] = served;
             _ = served.ContinueWith(_ => _served.TryRemove(id, out var _), TaskScheduler.Default);
         }
     }
 
-    private async Task ServeAsync(Socket socket, QuorumRequestHandler handler)
+    private async Task ServeConnectionAsync(Socket socket, QuorumRequestHandler handler)
     {
         // Yield first: the calls below may complete synchronously and would block the accept loop.
         await Task.Yield();
