@@ -19,7 +19,7 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
     /// <inheritdoc/>
     public override Task<long> ReadHighestSequenceNrAsync(string persistenceId, long fromSequenceNr, CancellationToken cancellationToken) =>
         _store.Writer.RecoverAsync(
-            _store.Incarnations.Of(_caller.Value?.Actor, persistenceId), fromSequenceNr, _caller.Value?.DeletedTo, cancellationToken);
+            _store.Incarnations.GetOrCreate(_caller.Value?.Actor, persistenceId), fromSequenceNr, _caller.Value?.DeletedTo, cancellationToken);
 
     /// <inheritdoc/>
     public override async Task ReplayMessagesAsync(
@@ -77,7 +77,7 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
 
         async Task WriteGroupAsync(IGrouping<string, (int Index, AtomicWrite Item)> group)
         {
-            var actor = _store.Incarnations.Of(_caller.Value?.Actor, group.Key);
+            var actor = _store.Incarnations.GetOrCreate(_caller.Value?.Actor, group.Key);
             var groupWrites = group.Select(write => write.Item).ToList();
             var results = await _store.Writer.WriteAsync(actor, groupWrites, cancellationToken).ConfigureAwait(false);
             foreach (var (write, rejection) in group.Zip(results))
@@ -89,11 +89,11 @@ public sealed class MilenaJournal(Config config) : AsyncWriteJournal
 
     /// <inheritdoc/>
     protected override Task DeleteMessagesToAsync(string persistenceId, long toSequenceNr, CancellationToken cancellationToken) =>
-        _store.Writer.DeleteAsync(_store.Incarnations.Of(_caller.Value?.Actor, persistenceId), toSequenceNr, cancellationToken);
+        _store.Writer.DeleteAsync(_store.Incarnations.GetOrCreate(_caller.Value?.Actor, persistenceId), toSequenceNr, cancellationToken);
 
     private Caller BeginReplay(ReplayMessages replay)
     {
-        var incarnation = _store.Incarnations.Of(replay.PersistentActor, replay.PersistenceId);
+        var incarnation = _store.Incarnations.GetOrCreate(replay.PersistentActor, replay.PersistenceId);
         var caller = new Caller(replay.PersistentActor, incarnation.DeletedTo);
         // After a restart, the actor may recover without loading a snapshot.
         incarnation.DeletedTo = null;

@@ -44,41 +44,41 @@ public sealed class MilenaReadJournal :
 
     /// <summary>Stored and new events of one persistence id, within inclusive bounds. An event's offset is its sequence number.</summary>
     public Source<EventEnvelope, NotUsed> EventsByPersistenceId(string persistenceId, long fromSequenceNr, long toSequenceNr) =>
-        SourceOf(cancellation => ReadByIdAsync(persistenceId, fromSequenceNr, toSequenceNr, _store.Options.RefreshInterval, cancellation));
+        CreateSource(cancellation => ReadByIdAsync(persistenceId, fromSequenceNr, toSequenceNr, _store.Options.RefreshInterval, cancellation));
 
     /// <summary>As <see cref="EventsByPersistenceId"/>, but completes after the stored events.</summary>
     public Source<EventEnvelope, NotUsed> CurrentEventsByPersistenceId(string persistenceId, long fromSequenceNr, long toSequenceNr) =>
-        SourceOf(cancellation => ReadByIdAsync(persistenceId, fromSequenceNr, toSequenceNr, refreshInterval: null, cancellation));
+        CreateSource(cancellation => ReadByIdAsync(persistenceId, fromSequenceNr, toSequenceNr, refreshInterval: null, cancellation));
 
     /// <summary>Stored and new events with a tag.</summary>
     /// <inheritdoc cref="AllEvents" path="/param"/>
     public Source<EventEnvelope, NotUsed> EventsByTag(string tag, Offset? offset = null) =>
-        SourceOf(cancellation => ScanAsync(offset, isLive: true, stored => stored.Tags.Contains(tag), cancellation));
+        CreateSource(cancellation => ScanAsync(offset, isLive: true, stored => stored.Tags.Contains(tag), cancellation));
 
     /// <summary>As <see cref="EventsByTag"/>, but completes after the stored events.</summary>
     public Source<EventEnvelope, NotUsed> CurrentEventsByTag(string tag, Offset? offset = null) =>
-        SourceOf(cancellation => ScanAsync(offset, isLive: false, stored => stored.Tags.Contains(tag), cancellation));
+        CreateSource(cancellation => ScanAsync(offset, isLive: false, stored => stored.Tags.Contains(tag), cancellation));
 
     /// <summary>Stored and new events of all persistence ids.</summary>
     /// <param name="offset">The <see cref="JournalOffset"/> of the last processed event. Null or <see cref="NoOffset"/> for the beginning.</param>
     public Source<EventEnvelope, NotUsed> AllEvents(Offset? offset = null) =>
-        SourceOf(cancellation => ScanAsync(offset, isLive: true, _ => true, cancellation));
+        CreateSource(cancellation => ScanAsync(offset, isLive: true, _ => true, cancellation));
 
     /// <summary>As <see cref="AllEvents"/>, but completes after the stored events.</summary>
     public Source<EventEnvelope, NotUsed> CurrentAllEvents(Offset? offset = null) =>
-        SourceOf(cancellation => ScanAsync(offset, isLive: false, _ => true, cancellation));
+        CreateSource(cancellation => ScanAsync(offset, isLive: false, _ => true, cancellation));
 
     /// <summary>Each persistence id once, when it has its first event.</summary>
-    public Source<string, NotUsed> PersistenceIds() => Ids(isLive: true);
+    public Source<string, NotUsed> PersistenceIds() => CreatePersistenceIdSource(isLive: true);
 
     /// <summary>As <see cref="PersistenceIds"/>, but completes after the stored ids.</summary>
-    public Source<string, NotUsed> CurrentPersistenceIds() => Ids(isLive: false);
+    public Source<string, NotUsed> CurrentPersistenceIds() => CreatePersistenceIdSource(isLive: false);
 
-    private static Source<T, NotUsed> SourceOf<T>(Func<CancellationToken, IAsyncEnumerable<T>> read) =>
+    private static Source<T, NotUsed> CreateSource<T>(Func<CancellationToken, IAsyncEnumerable<T>> read) =>
         Source.FromGraph(new EnumerableSource<T>(read));
 
-    private Source<string, NotUsed> Ids(bool isLive) =>
-        SourceOf(cancellation => TopicScan.ReadAsync(_store.Topics, offset: null, isLive, stored => stored.IsFirst, cancellation))
+    private Source<string, NotUsed> CreatePersistenceIdSource(bool isLive) =>
+        CreateSource(cancellation => TopicScan.ReadAsync(_store.Topics, offset: null, isLive, stored => stored.IsFirst, cancellation))
             .Select(found => found.Event.PersistenceId);
 
     private async IAsyncEnumerable<EventEnvelope> ReadByIdAsync(
@@ -89,7 +89,7 @@ public sealed class MilenaReadJournal :
         {
             var before = new Sequence(stored.SequenceNr - 1);
             var after = new Sequence(stored.SequenceNr);
-            foreach (var envelope in await EnvelopesAsync(stored, before, after, cancellation).ConfigureAwait(false))
+            foreach (var envelope in await CreateEnvelopesAsync(stored, before, after, cancellation).ConfigureAwait(false))
             {
                 yield return envelope;
             }
@@ -101,7 +101,7 @@ public sealed class MilenaReadJournal :
     {
         await foreach (var (stored, before, after) in TopicScan.ReadAsync(_store.Topics, offset, isLive, matches, cancellation).ConfigureAwait(false))
         {
-            foreach (var envelope in await EnvelopesAsync(stored, before, after, cancellation).ConfigureAwait(false))
+            foreach (var envelope in await CreateEnvelopesAsync(stored, before, after, cancellation).ConfigureAwait(false))
             {
                 yield return envelope;
             }
@@ -109,7 +109,7 @@ public sealed class MilenaReadJournal :
     }
 
     /// <summary>An adapter may make several events of one. Only the last gets the offset after it, so that a resumed query loses none.</summary>
-    private async ValueTask<IEnumerable<EventEnvelope>> EnvelopesAsync(
+    private async ValueTask<IEnumerable<EventEnvelope>> CreateEnvelopesAsync(
         StoredEvent stored, Offset before, Offset after, CancellationToken cancellation)
     {
         var persistent = await stored.DeserializeAsync(_store.Payloads, cancellation).ConfigureAwait(false);

@@ -28,13 +28,13 @@ public sealed class MilenaSnapshotStore(Config config) : SnapshotStore
     /// <inheritdoc/>
     protected override Task<SelectedSnapshot?> LoadAsync(
         string persistenceId, SnapshotSelectionCriteria criteria, CancellationToken cancellationToken) =>
-        _store.Snapshots.LoadAsync(_store.Incarnations.Of(Sender, persistenceId), entry => Matches(criteria, entry), cancellationToken);
+        _store.Snapshots.LoadAsync(_store.Incarnations.GetOrCreate(Sender, persistenceId), entry => Matches(criteria, entry), cancellationToken);
 
     /// <inheritdoc/>
     protected override Task SaveAsync(SnapshotMetadata metadata, object snapshot, CancellationToken cancellationToken)
     {
         // Another incarnation can store an event under a rejected number, which the snapshot would hide.
-        if (_store.Incarnations.Of(Sender, metadata.PersistenceId).WasRejected(metadata.SequenceNr))
+        if (_store.Incarnations.GetOrCreate(Sender, metadata.PersistenceId).WasRejected(metadata.SequenceNr))
         {
             return Task.FromException(new InvalidOperationException(
                 $"Event {metadata.SequenceNr} of '{metadata.PersistenceId}' was rejected. A snapshot can be saved after the next stored event."));

@@ -20,13 +20,13 @@ internal static class PersistenceSection
     public static PersistenceOptions Read(Config config, string path, Action<PersistenceOptions>? configure)
     {
         var options = new PersistenceOptions();
-        Apply(config, Default, options);
+        ApplySection(config, Default, options);
         configure?.Invoke(options);
         if (path != Default)
         {
             // Two journals must not share a topic by mistake.
             options.Topic = "";
-            Apply(config, path, options);
+            ApplySection(config, path, options);
         }
 
         var problem = options switch
@@ -46,7 +46,7 @@ internal static class PersistenceSection
         return options;
     }
 
-    private static void Apply(Config config, string path, PersistenceOptions options)
+    private static void ApplySection(Config config, string path, PersistenceOptions options)
     {
         if (!config.HasPath(path))
         {
@@ -58,7 +58,7 @@ internal static class PersistenceSection
         {
             try
             {
-                Apply(key, value, options);
+                ApplySetting(key, value, options);
             }
             catch (Exception e) when (e is FormatException or OverflowException or ArgumentException or NotSupportedException)
             {
@@ -67,7 +67,7 @@ internal static class PersistenceSection
         }
     }
 
-    private static void Apply(string key, HoconValue value, PersistenceOptions options)
+    private static void ApplySetting(string key, HoconValue value, PersistenceOptions options)
     {
         switch (key)
         {

@@ -62,11 +62,11 @@ public static class ClientOfSystem
                 return new ClientExtension(setup.Value.Client ?? Connect(system, setup.Value));
             }
 
-            var client = ServiceOf<MilenaClient>(system) ?? Connect(system, Configured(system));
+            var client = FindService<MilenaClient>(system) ?? Connect(system, ReadSetupFromConfig(system));
             return new ClientExtension(client);
         }
 
-        private static ClientSetup Configured(ActorSystem system)
+        private static ClientSetup ReadSetupFromConfig(ActorSystem system)
         {
             if (!system.Settings.Config.HasPath(HoconSection.Client))
             {
@@ -77,11 +77,11 @@ public static class ClientOfSystem
 
             return HoconSection.Read(system, HoconSection.Client, path: null, static section =>
             {
-                var addresses = section.Text("bootstrap.servers")
+                var addresses = section.ReadKafkaSetting("bootstrap.servers")
                     ?? throw new ConfigurationException($"The setting {HoconSection.Client}.kafka-clients.bootstrap.servers is missing.");
                 var options = section.Apply(KafkaSettings.OfClient, new ClientOptions()) with
                 {
-                    Security = section.Security(),
+                    Security = section.ReadSecurityOptions(),
                     Producer = section.Apply(KafkaSettings.OfProducer, new ProducerOptions()),
                 };
                 return new ClientSetup(addresses, options);
@@ -91,7 +91,7 @@ public static class ClientOfSystem
         private static MilenaClient Connect(ExtendedActorSystem system, ClientSetup setup)
         {
             var options = setup.Options;
-            if (options.Logs is NullLoggerFactory && ServiceOf<ILoggerFactory>(system) is { } logs)
+            if (options.Logs is NullLoggerFactory && FindService<ILoggerFactory>(system) is { } logs)
             {
                 options = options with { Logs = logs };
             }
@@ -105,7 +105,7 @@ public static class ClientOfSystem
             return client;
         }
 
-        private static T? ServiceOf<T>(ActorSystem system)
+        private static T? FindService<T>(ActorSystem system)
             where T : class
         {
             var setup = system.Settings.Setup.Get<DependencyResolverSetup>();

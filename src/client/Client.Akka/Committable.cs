@@ -52,7 +52,7 @@ public sealed record CommittableOffset : ICommittable
     }
 
     /// <summary>Marks the record as processed. Its offset is then committed at the latest when the partition is revoked or the source ends.</summary>
-    internal void MarkProcessed() => Lease.Processed(new CommittedOffset(Offset + 1, Metadata, LeaderEpoch));
+    internal void MarkProcessed() => Lease.MarkProcessed(new CommittedOffset(Offset + 1, Metadata, LeaderEpoch));
 }
 
 /// <summary>Offsets that are committed together.</summary>

@@ -23,7 +23,7 @@ public sealed record CommitterSettings
     {
         var defaults = new CommitterSettings();
         return HoconSection.Read(system, HoconSection.Committer, path, section =>
-            defaults with { MaxBatch = section.Number("max-batch", defaults.MaxBatch), MaxInterval = section.Time("max-interval", defaults.MaxInterval) });
+            defaults with { MaxBatch = section.ReadNumber("max-batch", defaults.MaxBatch), MaxInterval = section.ReadDuration("max-interval", defaults.MaxInterval) });
     }
 }
 

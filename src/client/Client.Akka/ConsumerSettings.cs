@@ -43,10 +43,10 @@ public sealed record ConsumerSettings<TKey, TValue>(MilenaClient Client, string?
         var defaults = new ConsumerSettings<TKey, TValue>(system.GetMilenaClient(), Group: null);
         return HoconSection.Read(system, HoconSection.Consumer, path, section => defaults with
         {
-            Group = section.Text("group.id"),
+            Group = section.ReadKafkaSetting("group.id"),
             Options = section.Apply(KafkaSettings.OfConsumer, defaults.Options),
-            StopTimeout = section.Time("stop-timeout", defaults.StopTimeout),
-            RevokeTimeout = section.Time("wait-close-partition", defaults.RevokeTimeout),
+            StopTimeout = section.ReadDuration("stop-timeout", defaults.StopTimeout),
+            RevokeTimeout = section.ReadDuration("wait-close-partition", defaults.RevokeTimeout),
         });
     }
 }

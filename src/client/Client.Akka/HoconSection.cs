@@ -14,7 +14,7 @@ internal sealed class HoconSection
     public const string Committer = "milena.committer";
 
     /// <summary>The subsection with the settings of Kafka's clients, as Akka.Streams.Kafka calls it.</summary>
-    private const string Kafka = "kafka-clients.";
+    private const string KafkaPrefix = "kafka-clients.";
 
     /// <summary>By their keys within the section. The path is the whole key, for errors.</summary>
     private readonly Dictionary<string, (string Path, HoconValue Value)> _unread = [];
@@ -29,7 +29,7 @@ internal sealed class HoconSection
         {
             if (config.HasPath(section) && config.GetValue(section).IsObject())
             {
-                Add(section, "", config.GetValue(section));
+                AddSettings(section, "", config.GetValue(section));
             }
             else if (section != defaultPath || config.HasPath(section))
             {
@@ -53,35 +53,35 @@ internal sealed class HoconSection
     }
 
     /// <summary>A duration above zero, such as <c>500ms</c>.</summary>
-    public TimeSpan Time(string key, TimeSpan defaultValue) => Take(key, defaultValue, ParsePositiveDuration);
+    public TimeSpan ReadDuration(string key, TimeSpan defaultValue) => TakeSetting(key, defaultValue, ParsePositiveDuration);
 
     /// <summary>A whole number above zero.</summary>
-    public int Number(string key, int defaultValue) => Take(key, defaultValue, ParsePositiveNumber);
+    public int ReadNumber(string key, int defaultValue) => TakeSetting(key, defaultValue, ParsePositiveNumber);
 
     /// <summary>A setting of Kafka's clients; null if it is not set.</summary>
-    public string? Text(string name) => Take<string?>(Kafka + name, null, TextOf);
+    public string? ReadKafkaSetting(string name) => TakeSetting<string?>(KafkaPrefix + name, null, ParseText);
 
     /// <summary>Applies the settings of Kafka's clients that a table of <see cref="KafkaSettings"/> knows.</summary>
     public T Apply<T>(Dictionary<string, Func<T, string, T>> known, T options)
     {
         foreach (var (name, applySetting) in known)
         {
-            options = Take(Kafka + name, options, value => applySetting(options, TextOf(value)));
+            options = TakeSetting(KafkaPrefix + name, options, value => applySetting(options, ParseText(value)));
         }
 
         return options;
     }
 
     /// <summary>TLS and the login; null if the section says nothing about them.</summary>
-    public SecurityOptions? Security()
+    public SecurityOptions? ReadSecurityOptions()
     {
         // Take them all, because some count only for other protocols and mechanisms.
         var names = _unread.Keys
-            .Where(key => key.StartsWith(Kafka, StringComparison.Ordinal))
-            .Select(key => key[Kafka.Length..])
+            .Where(key => key.StartsWith(KafkaPrefix, StringComparison.Ordinal))
+            .Select(key => key[KafkaPrefix.Length..])
             .Where(name => name.Split('.')[0] is "security" or "ssl" or "sasl")
             .ToList();
-        var settings = names.ToDictionary(name => name, Text);
+        var settings = names.ToDictionary(name => name, ReadKafkaSetting);
         try
         {
             return settings.Count == 0 ? null : SecurityOptions.From(settings.GetValueOrDefault);
@@ -114,9 +114,9 @@ internal sealed class HoconSection
         return number;
     }
 
-    private static string TextOf(HoconValue value) => value.IsString() ? value.GetString().Trim() : string.Join(',', value.GetStringList());
+    private static string ParseText(HoconValue value) => value.IsString() ? value.GetString().Trim() : string.Join(',', value.GetStringList());
 
-    private T Take<T>(string key, T defaultValue, Func<HoconValue, T> read)
+    private T TakeSetting<T>(string key, T defaultValue, Func<HoconValue, T> read)
     {
         if (!_unread.Remove(key, out var setting))
         {
@@ -133,13 +133,13 @@ internal sealed class HoconSection
         }
     }
 
-    private void Add(string section, string prefix, HoconValue parent)
+    private void AddSettings(string section, string prefix, HoconValue parent)
     {
         foreach (var (name, value) in parent.GetObject().Items)
         {
             if (value.IsObject())
             {
-                Add(section, $"{prefix}{name}.", value);
+                AddSettings(section, $"{prefix}{name}.", value);
             }
             else
             {

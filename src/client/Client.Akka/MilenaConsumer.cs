@@ -29,7 +29,7 @@ public static class MilenaConsumer
     public static Source<CommittableMessage<TKey, TValue>, IConsumerControl> CommitWithMetadataSource<TKey, TValue>(
         ConsumerSettings<TKey, TValue> settings, Subscription subscription, Func<ConsumedRecord<TKey, TValue>, string> metadata) =>
         Source.FromGraph(
-            new RecordSource<TKey, TValue, CommittableMessage<TKey, TValue>>(settings, subscription, isCommittable: true, Committable(metadata)));
+            new RecordSource<TKey, TValue, CommittableMessage<TKey, TValue>>(settings, subscription, isCommittable: true, CreateCommittableConverter(metadata)));
 
     /// <summary>
     /// Like <see cref="CommittableSource"/>, with the offset as the context of each record, so that operators see the records alone. End the stream
@@ -96,9 +96,9 @@ public static class MilenaConsumer
         CommittablePartitionedSource<TKey, TValue>(
             ConsumerSettings<TKey, TValue> settings, Subscription subscription) =>
         Source.FromGraph(new PartitionedSource<TKey, TValue, CommittableMessage<TKey, TValue>>(
-            settings, subscription, isCommittable: true, Committable<TKey, TValue>(static _ => "")));
+            settings, subscription, isCommittable: true, CreateCommittableConverter<TKey, TValue>(static _ => "")));
 
-    private static Func<PartitionLease, ConsumedRecord<TKey, TValue>, CommittableMessage<TKey, TValue>> Committable<TKey, TValue>(
+    private static Func<PartitionLease, ConsumedRecord<TKey, TValue>, CommittableMessage<TKey, TValue>> CreateCommittableConverter<TKey, TValue>(
         Func<ConsumedRecord<TKey, TValue>, string> metadata) =>
         (lease, record) => new(record, new CommittableOffset(lease, record.Offset, record.LeaderEpoch, metadata(record)));
 }

@@ -37,8 +37,8 @@ public sealed record ProducerSettings<TKey, TValue>(MilenaClient Client)
         var defaults = new ProducerSettings<TKey, TValue>(system.GetMilenaClient());
         return HoconSection.Read(system, HoconSection.Producer, path, section => defaults with
         {
-            Parallelism = section.Number("parallelism", defaults.Parallelism),
-            TransactionInterval = section.Time("eos-commit-interval", defaults.TransactionInterval),
+            Parallelism = section.ReadNumber("parallelism", defaults.Parallelism),
+            TransactionInterval = section.ReadDuration("eos-commit-interval", defaults.TransactionInterval),
         });
     }
 }

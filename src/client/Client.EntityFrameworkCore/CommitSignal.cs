@@ -10,7 +10,7 @@ namespace Milena.Client.EntityFrameworkCore;
 /// <summary>Wakes the relay when a context commits records. A commit that it misses, such as a TransactionScope's, waits for a poll.</summary>
 internal abstract class CommitSignal(IServiceProvider services, object? clientKey) : SaveChangesInterceptor, IDbTransactionInterceptor
 {
-    private static readonly ConditionalWeakTable<DbContext, object?> WithRecords = [];
+    private static readonly ConditionalWeakTable<DbContext, object?> ContextsWithRecords = [];
 
     private readonly Channel<bool> _commits =
         Channel.CreateBounded<bool>(new BoundedChannelOptions(1) { FullMode = BoundedChannelFullMode.DropWrite });
@@ -19,7 +19,7 @@ internal abstract class CommitSignal(IServiceProvider services, object? clientKe
     public MilenaClient Client =>
         clientKey is null ? services.GetRequiredService<MilenaClient>() : services.GetRequiredKeyedService<MilenaClient>(clientKey);
 
-    public static void Expect(DbContext context) => WithRecords.AddOrUpdate(context, null);
+    public static void ExpectCommit(DbContext context) => ContextsWithRecords.AddOrUpdate(context, null);
 
     /// <summary>Completes after a commit since the last call, after <paramref name="longest"/>, or when the host stops. Never fails.</summary>
     public async Task WaitAsync(TimeSpan longest, TimeProvider time, CancellationToken stopping)
@@ -34,7 +34,7 @@ internal abstract class CommitSignal(IServiceProvider services, object? clientKe
     {
         if (eventData.Context?.Database.CurrentTransaction is null)
         {
-            Committed(eventData.Context);
+            SignalCommit(eventData.Context);
         }
 
         return result;
@@ -43,17 +43,17 @@ internal abstract class CommitSignal(IServiceProvider services, object? clientKe
     public override ValueTask<int> SavedChangesAsync(SaveChangesCompletedEventData eventData, int result, CancellationToken cancellationToken) =>
         new(SavedChanges(eventData, result));
 
-    public void TransactionCommitted(DbTransaction transaction, TransactionEndEventData eventData) => Committed(eventData.Context);
+    public void TransactionCommitted(DbTransaction transaction, TransactionEndEventData eventData) => SignalCommit(eventData.Context);
 
     public Task TransactionCommittedAsync(DbTransaction transaction, TransactionEndEventData eventData, CancellationToken cancellationToken)
     {
-        Committed(eventData.Context);
+        SignalCommit(eventData.Context);
         return Task.CompletedTask;
     }
 
-    private void Committed(DbContext? context)
+    private void SignalCommit(DbContext? context)
     {
-        if (context is not null && WithRecords.Remove(context))
+        if (context is not null && ContextsWithRecords.Remove(context))
         {
             _commits.Writer.TryWrite(true);
         }

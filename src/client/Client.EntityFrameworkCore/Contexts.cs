@@ -26,12 +26,12 @@ internal static class Contexts
     }
 
     /// <summary>UTC milliseconds since 1970. Times are stored as numbers because SQLite cannot compare a <see cref="DateTimeOffset"/>.</summary>
-    public static long NowMs(this DbContext context) => TimeOf(OptionsOf(context)?.ApplicationServiceProvider).GetUtcNow().ToUnixTimeMilliseconds();
+    public static long NowMs(this DbContext context) => GetTimeProvider(FindCoreOptions(context)?.ApplicationServiceProvider).GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <summary>The default serdes of the relay's client, or without a relay those of the application's client.</summary>
     public static ISerdeSource? DefaultSerdes(this DbContext context)
     {
-        var options = OptionsOf(context);
+        var options = FindCoreOptions(context);
         var client = options?.Interceptors?.OfType<CommitSignal>().FirstOrDefault()?.Client
             ?? options?.ApplicationServiceProvider?.GetService<MilenaClient>();
         return client?.Options.DefaultSerdes;
@@ -45,9 +45,9 @@ internal static class Contexts
         return await work(scope.ServiceProvider.GetRequiredService<TContext>()).ConfigureAwait(false);
     }
 
-    public static TimeProvider TimeOf(IServiceProvider? services) => services?.GetService<TimeProvider>() ?? TimeProvider.System;
+    public static TimeProvider GetTimeProvider(IServiceProvider? services) => services?.GetService<TimeProvider>() ?? TimeProvider.System;
 
-    public static string Shortened(this string text, int maxCharacters)
+    public static string Truncate(this string text, int maxCharacters)
     {
         if (text.Length <= maxCharacters)
         {
@@ -59,6 +59,6 @@ internal static class Contexts
         return text[..length];
     }
 
-    private static CoreOptionsExtension? OptionsOf(DbContext context) =>
+    private static CoreOptionsExtension? FindCoreOptions(DbContext context) =>
         context.GetService<IDbContextOptions>().FindExtension<CoreOptionsExtension>();
 }

@@ -11,7 +11,7 @@ namespace Milena.Client.EntityFrameworkCore;
 internal sealed partial class InboxCleaner<TContext>(IServiceProvider services, IOptions<InboxOptions> options) : BackgroundService
     where TContext : DbContext
 {
-    private const int RowsAtOnce = 500;
+    private const int MaxRowsPerDelete = 500;
 
     private static readonly TimeSpan Interval = TimeSpan.FromMinutes(10);
 
@@ -26,19 +26,19 @@ internal sealed partial class InboxCleaner<TContext>(IServiceProvider services, 
     {
         while (true)
         {
-            var deletedRows = await services.InScopeAsync((TContext database) => DeleteSomeAsync(database, stopping)).ConfigureAwait(false);
-            if (deletedRows < RowsAtOnce)
+            var deletedRows = await services.InScopeAsync((TContext database) => DeleteExpiredRowsAsync(database, stopping)).ConfigureAwait(false);
+            if (deletedRows < MaxRowsPerDelete)
             {
-                await Task.Delay(Interval, Contexts.TimeOf(services), stopping).ConfigureAwait(false);
+                await Task.Delay(Interval, Contexts.GetTimeProvider(services), stopping).ConfigureAwait(false);
             }
         }
     }
 
-    private async Task<int> DeleteSomeAsync(TContext database, CancellationToken stopping)
+    private async Task<int> DeleteExpiredRowsAsync(TContext database, CancellationToken stopping)
     {
         var beforeMs = database.NowMs() - (long)options.Value.Retention.TotalMilliseconds;
         var expiredRows = database.Table<InboxRecord>().Where(row => row.HandledAtMs < beforeMs);
-        var ids = await expiredRows.OrderBy(row => row.HandledAtMs).Select(row => row.Id).Take(RowsAtOnce).ToListAsync(stopping).ConfigureAwait(false);
+        var ids = await expiredRows.OrderBy(row => row.HandledAtMs).Select(row => row.Id).Take(MaxRowsPerDelete).ToListAsync(stopping).ConfigureAwait(false);
         if (ids.Count == 0)
         {
             return 0;

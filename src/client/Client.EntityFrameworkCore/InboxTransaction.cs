@@ -20,7 +20,7 @@ internal static class InboxTransaction
         }
 
         var nowMs = context.NowMs();
-        var rows = records.Select(record => RowOf(record, group, nowMs)).ToList();
+        var rows = records.Select(record => CreateInboxRow(record, group, nowMs)).ToList();
 
         // A strategy that retries allows transactions only inside itself. It must not see the failure: it would run the handler again with the
         // entities and scoped services of the failed attempt.
@@ -29,7 +29,7 @@ internal static class InboxTransaction
         {
             try
             {
-                return await HandleAsync(context, rows, handle, cancellation).ConfigureAwait(false);
+                return await HandleInTransactionAsync(context, rows, handle, cancellation).ConfigureAwait(false);
             }
             catch (Exception e)
             {
@@ -42,15 +42,15 @@ internal static class InboxTransaction
         return isHandled;
     }
 
-    private static InboxRecord RowOf<TKey, TValue>(ConsumedRecord<TKey, TValue> record, string group, long nowMs)
+    private static InboxRecord CreateInboxRow<TKey, TValue>(ConsumedRecord<TKey, TValue> record, string group, long nowMs)
     {
         // The timestamp tells a record from the one that had its offset in a deleted topic of the same name.
-        var identity = OutboxHeaders.IdOf(record.Topic, record.Headers)
+        var identity = OutboxHeaders.FindRecordId(record.Topic, record.Headers)
             ?? FormattableString.Invariant($"{record.Topic} {record.Partition} {record.Offset} {record.Timestamp.ToUnixTimeMilliseconds()}");
         return new InboxRecord
         {
             Id = new Guid(SHA256.HashData(Encoding.UTF8.GetBytes($"{group}\0{identity}")).AsSpan(0, 16)),
-            Group = group.Shortened(Inbox.MaxGroupCharacters),
+            Group = group.Truncate(Inbox.MaxGroupCharacters),
             Topic = record.Topic,
             Partition = record.Partition,
             Offset = record.Offset,
@@ -58,7 +58,7 @@ internal static class InboxTransaction
         };
     }
 
-    private static async Task<bool> HandleAsync(DbContext context, List<InboxRecord> rows, Func<Task> handle, CancellationToken cancellation)
+    private static async Task<bool> HandleInTransactionAsync(DbContext context, List<InboxRecord> rows, Func<Task> handle, CancellationToken cancellation)
     {
         var table = context.Table<InboxRecord>();
         var ids = rows.Select(row => row.Id).Distinct().ToList();

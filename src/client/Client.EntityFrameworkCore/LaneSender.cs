@@ -6,7 +6,7 @@ namespace Milena.Client.EntityFrameworkCore;
 internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
 {
     /// <summary>A rejection fails all runs of a batch. Single rows have another producer, so that an error there is the row's own.</summary>
-    private readonly Producer _runs = client.CreateProducer(client.Options.Producer);
+    private readonly Producer _runProducer = client.CreateProducer(client.Options.Producer);
 
     /// <summary>Whether an error is caused by the content of a record, and not by its topic or the cluster.</summary>
     public static bool IsRejection(ErrorCode code) =>
@@ -43,7 +43,7 @@ internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
         return (sent, null);
     }
 
-    public ValueTask DisposeAsync() => _runs.DisposeAsync();
+    public ValueTask DisposeAsync() => _runProducer.DisposeAsync();
 
     private static List<OutboxRecord> TakeRun(List<OutboxRecord> lane, int start, int maxRows)
     {
@@ -65,7 +65,7 @@ internal sealed class LaneSender(MilenaClient client) : IAsyncDisposable
         if (run.Count > 1)
         {
             var records = run.Select(row => new RunRecord(row.Value, OutboxHeaders.Unpack(row.Headers), row.TimestampMs));
-            return await _runs.SendRunAsync(first.Topic, first.Key!, records, givingUp).ConfigureAwait(false);
+            return await _runProducer.SendRunAsync(first.Topic, first.Key!, records, givingUp).ConfigureAwait(false);
         }
 
         await client.Producer.SendAsync(

@@ -102,16 +102,16 @@ public static class Outbox
         var defaults = context.DefaultSerdes();
         keys ??= Serdes.For<TKey>(defaults);
         values ??= Serdes.For<TValue>(defaults);
-        var preparation = Preparation.Both(
-            Preparation.OfWriting(key, keys, new RecordPart(topic, isKey: true, headers), cancellation),
-            Preparation.OfWriting(value, values, new RecordPart(topic, isKey: false, headers), cancellation));
+        var preparation = Preparation.Combine(
+            Preparation.StartForWrite(key, keys, new RecordPart(topic, isKey: true, headers), cancellation),
+            Preparation.StartForWrite(value, values, new RecordPart(topic, isKey: false, headers), cancellation));
         if (preparation is not null)
         {
             await preparation.ConfigureAwait(false);
         }
 
-        using var bytes = SerializedRecord.Of(topic, key, value, keys, values, ref headers);
-        var record = bytes.Use(headers, partition: null, timestampMs: 0, isPosted: false);
+        using var bytes = SerializedRecord.Serialize(topic, key, value, keys, values, ref headers);
+        var record = bytes.AsOutgoing(headers, partition: null, timestampMs: 0, isPosted: false);
         var keyBytes = key is null ? null : record.Key.ToArray();
         var valueBytes = value is null ? null : record.Value.ToArray();
         table.Add(new OutboxRecord
@@ -123,7 +123,7 @@ public static class Outbox
             TimestampMs = context.NowMs(),
             Lane = ChooseLane(topic, keyBytes),
         });
-        CommitSignal.Expect(context);
+        CommitSignal.ExpectCommit(context);
     }
 
     private static bool IsValidTopicName(string topic)

@@ -5,14 +5,14 @@ namespace Milena.Client.EntityFrameworkCore;
 /// <summary>The headers of a record in the outbox: their stored form, and the header that identifies the record.</summary>
 internal static class OutboxHeaders
 {
-    private const string Id = "outbox.id";
+    private const string IdHeader = "outbox.id";
 
     /// <summary>Gives the record a new id, and packs its headers.</summary>
     /// <returns>For each header its name as <see cref="BinaryWriter"/> writes text, its length (i32, -1 for null) and its bytes.</returns>
     public static byte[] Pack(string topic, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
     {
         var part = new RecordPart(topic, isKey: false, headers);
-        part.SetHeader(Id, Encoding.UTF8.GetBytes($"{topic}/{Guid.NewGuid():N}"));
+        part.SetHeader(IdHeader, Encoding.UTF8.GetBytes($"{topic}/{Guid.NewGuid():N}"));
         using var bytes = new MemoryStream();
         using var writer = new BinaryWriter(bytes);
         foreach (var (name, value) in part.Headers)
@@ -43,9 +43,9 @@ internal static class OutboxHeaders
     /// Null if no outbox has sent the record to this topic. Stream processors copy the headers of a record to all records that they make of it, so an
     /// id for another topic identifies nothing.
     /// </returns>
-    public static string? IdOf(string topic, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    public static string? FindRecordId(string topic, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
-        var bytes = new RecordPart(topic, isKey: false, headers).FindHeader(Id);
+        var bytes = new RecordPart(topic, isKey: false, headers).FindHeader(IdHeader);
         var id = Encoding.UTF8.GetString(bytes ?? []);
         return id.StartsWith($"{topic}/", StringComparison.Ordinal) ? id : null;
     }

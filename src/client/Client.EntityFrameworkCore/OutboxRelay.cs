@@ -16,16 +16,16 @@ namespace Milena.Client.EntityFrameworkCore;
 internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, CommitSignal<TContext> commits) : BackgroundService
     where TContext : DbContext
 {
-    private const int RowsOfRound = 256;
+    private const int MaxRowsPerRound = 256;
     private const int FirstRetryMs = 1_000;
     private const int MaxRetryMs = 30_000;
 
     private readonly OutboxOptions _options = services.GetRequiredService<IOptions<OutboxOptions>>().Value;
     private readonly MilenaClient _client = commits.Client;
-    private readonly TimeProvider _time = Contexts.TimeOf(services);
+    private readonly TimeProvider _time = Contexts.GetTimeProvider(services);
     private readonly ILogger _logger = services.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(Outbox));
 
-    private TimeSpan Third => _options.Lease / 3;
+    private TimeSpan ThirdOfLease => _options.Lease / 3;
 
     public override async Task StartAsync(CancellationToken cancellationToken)
     {
@@ -38,20 +38,20 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
         // A row is deleted when its record is acknowledged, so the application's choice of weaker acks does not apply here.
         await using var client = _client.With(_client.Options with
         {
-            CallTimeout = Third,
-            RequestTimeout = Third,
-            Producer = _client.Options.Producer.WithAllAcks() with { Linger = TimeSpan.Zero, DeliveryTimeout = Third },
+            CallTimeout = ThirdOfLease,
+            RequestTimeout = ThirdOfLease,
+            Producer = _client.Options.Producer.WithAllAcks() with { Linger = TimeSpan.Zero, DeliveryTimeout = ThirdOfLease },
         });
         await using var sender = new LaneSender(client);
         var lease = new RelayLease(_options.Lease, _time);
         await SupervisedLoop.Restarts((error, pause) => RoundFailed(_logger, typeof(TContext).Name, pause, error))
             .RunAsync(() => RelayAsync(sender, lease, stoppingToken), stoppingToken).ConfigureAwait(false);
         await SupervisedLoop.Ends(error => NotReleased(_logger, typeof(TContext).Name, error))
-            .RunAsync(() => services.InScopeAsync((TContext database) => ReleaseAsync(database, lease)), CancellationToken.None)
+            .RunAsync(() => services.InScopeAsync((TContext database) => ReleaseLeaseAsync(database, lease)), CancellationToken.None)
             .ConfigureAwait(false);
     }
 
-    private static async Task<bool> ReleaseAsync(DbContext database, RelayLease lease)
+    private static async Task<bool> ReleaseLeaseAsync(DbContext database, RelayLease lease)
     {
         await lease.ReleaseAsync(database).ConfigureAwait(false);
         return false;
@@ -61,7 +61,7 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
     {
         while (!stopping.IsCancellationRequested)
         {
-            var hadWork = await services.InScopeAsync((TContext database) => RoundAsync(database, sender, lease, stopping)).ConfigureAwait(false);
+            var hadWork = await services.InScopeAsync((TContext database) => RunRoundAsync(database, sender, lease, stopping)).ConfigureAwait(false);
             if (!hadWork)
             {
                 await commits.WaitAsync(_options.PollInterval, _time, stopping).ConfigureAwait(false);
@@ -70,7 +70,7 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
     }
 
     /// <returns>False if this relay had nothing to do.</returns>
-    private async Task<bool> RoundAsync(TContext database, LaneSender sender, RelayLease lease, CancellationToken stopping)
+    private async Task<bool> RunRoundAsync(TContext database, LaneSender sender, RelayLease lease, CancellationToken stopping)
     {
         var table = database.Table<OutboxRecord>();
         var nowMs = database.NowMs();
@@ -87,14 +87,14 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
         }
 
         var startedAt = _time.GetTimestamp();
-        using var sendTimeout = new CancellationTokenSource(2 * Third, _time);
+        using var sendTimeout = new CancellationTokenSource(2 * ThirdOfLease, _time);
         if (!await lease.TryHoldAsync(database, stopping).ConfigureAwait(false))
         {
             return false;
         }
 
-        var rows = await due.AsNoTracking().OrderBy(row => row.Id).Take(RowsOfRound).ToListAsync(stopping).ConfigureAwait(false);
-        if (_time.GetElapsedTime(startedAt) > Third)
+        var rows = await due.AsNoTracking().OrderBy(row => row.Id).Take(MaxRowsPerRound).ToListAsync(stopping).ConfigureAwait(false);
+        if (_time.GetElapsedTime(startedAt) > ThirdOfLease)
         {
             throw new TimeoutException($"The database took more than a third of the outbox's Lease of {_options.Lease} to return its rows.");
         }
@@ -108,12 +108,12 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
         await table.Where(row => ids.Contains(row.Id)).ExecuteDeleteAsync(CancellationToken.None).ConfigureAwait(false);
         foreach (var similarFailures in failures.GroupBy(failure => (failure.Row.Topic, failure.Row.Failures, failure.Error.Message)))
         {
-            await PostponeAsync(database, [.. similarFailures.Select(entry => entry.Row)], similarFailures.First().Error).ConfigureAwait(false);
+            await PostponeRowsAsync(database, [.. similarFailures.Select(entry => entry.Row)], similarFailures.First().Error).ConfigureAwait(false);
         }
 
         return true;
 
-        bool CanStartBatch() => _time.GetElapsedTime(startedAt) <= Third && !stopping.IsCancellationRequested;
+        bool CanStartBatch() => _time.GetElapsedTime(startedAt) <= ThirdOfLease && !stopping.IsCancellationRequested;
 
         async Task SendLaneAsync(List<OutboxRecord> lane)
         {
@@ -130,13 +130,13 @@ internal sealed partial class OutboxRelay<TContext>(IServiceProvider services, C
         }
     }
 
-    private async Task PostponeAsync(TContext database, List<OutboxRecord> rows, Exception error)
+    private async Task PostponeRowsAsync(TContext database, List<OutboxRecord> rows, Exception error)
     {
         // Other errors would hit each record of the topic, often after a timeout, and rounds of such records would starve the other topics.
         var holdsTopic = error is TimeoutException || (error is ClientException failure && !LaneSender.IsRejection(failure.Code));
         var ids = rows.ConvertAll(row => row.Id);
         var failures = rows[0].Failures + 1;
-        var reason = error.Message.Shortened(Outbox.MaxErrorCharacters);
+        var reason = error.Message.Truncate(Outbox.MaxErrorCharacters);
         var waitMs = (long)Math.Min(FirstRetryMs * Math.Pow(2, failures - 1), MaxRetryMs);
         var retryAtMs = database.NowMs() + waitMs;
         NotSent(_logger, ids.Min(), ids.Count - 1, rows[0].Topic, waitMs, holdsTopic ? "topic" : "key", reason);

@@ -14,7 +14,7 @@ internal sealed class RelayLease(TimeSpan duration, TimeProvider time)
     private const long NoTurn = -1;
 
     private readonly Guid _self = Guid.NewGuid();
-    private (long Turn, long Since)? _seen;
+    private (long Turn, long Since)? _observedTurn;
     private bool _isHeld;
 
     /// <summary>Takes or renews the lease. It lasts from the beginning of this call.</summary>
@@ -23,7 +23,7 @@ internal sealed class RelayLease(TimeSpan duration, TimeProvider time)
     {
         var leases = database.Table<OutboxLease>();
         var expired = NoTurn;
-        if (_seen is { } seen && time.GetElapsedTime(seen.Since) >= duration)
+        if (_observedTurn is { } seen && time.GetElapsedTime(seen.Since) >= duration)
         {
             expired = seen.Turn;
         }
@@ -42,9 +42,9 @@ internal sealed class RelayLease(TimeSpan duration, TimeProvider time)
 
         if (await leases.Select(lease => (long?)lease.Turn).SingleOrDefaultAsync(cancellation).ConfigureAwait(false) is { } turn)
         {
-            if (_seen?.Turn != turn)
+            if (_observedTurn?.Turn != turn)
             {
-                _seen = (turn, time.GetTimestamp());
+                _observedTurn = (turn, time.GetTimestamp());
             }
 
             return false;

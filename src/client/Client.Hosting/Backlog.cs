@@ -22,7 +22,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
     private readonly long _maxPerPartition = Math.Max(MaxPerPartition, 2L * options.Workers * batchSize);
     private readonly TimeSpan _batchWait = batchSize > 1 ? options.BatchWait : TimeSpan.Zero;
     private Consumer<byte[], byte[]>? _consumer;
-    private long _added;
+    private long _lastTurn;
     private long _readyRecords;
     private bool _isReaderIdle;
     private bool _isStopped;
@@ -61,9 +61,9 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
             foreach (var record in records)
             {
                 var lane = GetOrCreateLane(record.Partition);
-                var sequence = SequenceOf(lane, record.Read.Key);
-                _added++;
-                var entry = new Entry(record, sequence, _added) { Since = now };
+                var sequence = GetOrCreateSequence(lane, record.Read.Key);
+                _lastTurn++;
+                var entry = new Entry(record, sequence, _lastTurn) { Since = now };
                 entry.Place = lane.Entries.AddLast(entry);
                 lane.Bytes += record.Bytes;
                 sequence.Entries.Enqueue(entry);
@@ -76,10 +76,10 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
                     _readyRecords++;
                 }
 
-                Throttle(lane);
+                PauseOrResumePartition(lane);
             }
 
-            Notify();
+            WakeWorkerAndReader();
         }
     }
 
@@ -98,10 +98,10 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
                     return null;
                 }
 
-                wait = UntilBatch();
+                wait = GetTimeUntilNextBatch();
                 if (wait == TimeSpan.Zero)
                 {
-                    return Take();
+                    return TakeBatch();
                 }
 
                 idle = _idleWorkers.AddLast(new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
@@ -131,12 +131,12 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
                     lane.Entries.Remove(entry.Place!);
                     lane.Bytes -= entry.Record.Bytes;
                     lane.LastFinished = Math.Max(lane.LastFinished, entry.Number);
-                    Throttle(lane);
+                    PauseOrResumePartition(lane);
                 }
                 else if (entry.Record.Attempts > 0)
                 {
                     entry.Since = time.GetTimestamp();
-                    entry.Turn = ++_added;
+                    entry.Turn = ++_lastTurn;
                 }
 
                 sequence.Taken--;
@@ -148,7 +148,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
                 }
             }
 
-            Notify();
+            WakeWorkerAndReader();
         }
     }
 
@@ -200,7 +200,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
                 Drain(lane);
             }
 
-            Notify();
+            WakeWorkerAndReader();
             return Task.WhenAll(lanes.Select(lane => lane.Drained!.Task));
         }
     }
@@ -227,7 +227,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         return lane;
     }
 
-    private Sequence SequenceOf(Lane lane, byte[]? key)
+    private Sequence GetOrCreateSequence(Lane lane, byte[]? key)
     {
         // To keep the order of a whole partition, all its records share the sequence with the empty key.
         var sequenceKey = _isByKey ? key : [];
@@ -264,7 +264,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
             return;
         }
 
-        var wait = WaitOf(first);
+        var wait = GetRemainingWait(first);
         if (wait > TimeSpan.Zero)
         {
             // Timers count whole milliseconds, and only for some weeks. One that fires too early is set again.
@@ -283,11 +283,11 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         {
             sequence.Timer?.Dispose();
             Schedule(sequence);
-            Notify();
+            WakeWorkerAndReader();
         }
     }
 
-    private TimeSpan WaitOf(Entry entry)
+    private TimeSpan GetRemainingWait(Entry entry)
     {
         var wait = entry.Record.Wait;
         return wait > TimeSpan.Zero ? wait - time.GetElapsedTime(entry.Since) : TimeSpan.Zero;
@@ -332,7 +332,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         {
             sequence.Timer?.Dispose();
             var first = sequence.Entries.Peek();
-            SetReady(sequence, lane.Allows(first) && !sequence.HasFailed && WaitOf(first) <= TimeSpan.Zero);
+            SetReady(sequence, lane.CanStart(first) && !sequence.HasFailed && GetRemainingWait(first) <= TimeSpan.Zero);
         }
 
         if (lane.Active == 0)
@@ -343,7 +343,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
     }
 
     /// <returns>Zero if a worker may take records now, and infinite if none is ready.</returns>
-    private TimeSpan UntilBatch()
+    private TimeSpan GetTimeUntilNextBatch()
     {
         if (_ready.Min?.Entries.Peek() is not { } oldest)
         {
@@ -361,7 +361,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         return remaining > TimeSpan.Zero ? remaining + TimeSpan.FromMilliseconds(1) : TimeSpan.Zero;
     }
 
-    private List<Entry> Take()
+    private List<Entry> TakeBatch()
     {
         List<Entry> taken = [];
         while (_ready.Min is { } sequence && FitsInBatch(sequence.Entries.Peek()))
@@ -381,10 +381,10 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
         }
 
         taken.Sort(static (left, right) => left.Number.CompareTo(right.Number));
-        Notify();
+        WakeWorkerAndReader();
         return taken;
 
-        bool CanTake(Entry entry, Lane lane) => FitsInBatch(entry) && lane.Allows(entry) && WaitOf(entry) <= TimeSpan.Zero;
+        bool CanTake(Entry entry, Lane lane) => FitsInBatch(entry) && lane.CanStart(entry) && GetRemainingWait(entry) <= TimeSpan.Zero;
 
         bool FitsInBatch(Entry entry)
         {
@@ -398,7 +398,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
     }
 
     /// <summary>Wakes the reader if there is space, and one worker if there is work. That worker wakes the next when it takes its records.</summary>
-    private void Notify()
+    private void WakeWorkerAndReader()
     {
         if (_ready.Count > 0)
         {
@@ -422,7 +422,7 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
     }
 
     /// <summary>Pauses a partition that is full, and resumes it when it is half empty.</summary>
-    private void Throttle(Lane lane)
+    private void PauseOrResumePartition(Lane lane)
     {
         var hysteresisFactor = lane.IsPaused ? 2 : 1;
         var isFull = lane.Entries.Count * hysteresisFactor >= _maxPerPartition || lane.Bytes * hysteresisFactor > options.Consumer.MaxPartitionBytes;
@@ -515,6 +515,6 @@ internal sealed class Backlog(HostedConsumerOptions options, int batchSize, Time
                 return hash.ToHashCode();
             });
 
-        public bool Allows(Entry entry) => Drained is null || (!IsAbandoned && entry.Number < LastFinished);
+        public bool CanStart(Entry entry) => Drained is null || (!IsAbandoned && entry.Number < LastFinished);
     }
 }

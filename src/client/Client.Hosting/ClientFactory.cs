@@ -16,15 +16,15 @@ internal sealed record ClientOptionsChange(string Name, Func<ClientOptions, Clie
 /// <param name="addressesKey">Names the setting with the addresses in errors.</param>
 internal sealed class ClientFactory(string name, Action<MilenaOptions> configure, string addressesKey)
 {
-    public MilenaOptions OptionsIn(IServiceProvider services) => services.GetRequiredService<IOptionsMonitor<MilenaOptions>>().Get(name);
+    public MilenaOptions GetOptions(IServiceProvider services) => services.GetRequiredService<IOptionsMonitor<MilenaOptions>>().Get(name);
 
     public MilenaClient Connect(IServiceProvider services, Func<ClientOptions, ClientOptions>? change = null)
     {
-        var options = OptionsIn(services);
+        var options = GetOptions(services);
         return MilenaClient.Connect(options.Addresses, change is null ? options.Client : change(options.Client));
     }
 
-    public void Begin(MilenaOptions options, IServiceProvider services)
+    public void InitializeOptions(MilenaOptions options, IServiceProvider services)
     {
         options.Client = new ClientOptions
         {
@@ -47,7 +47,7 @@ internal sealed class ClientFactory(string name, Action<MilenaOptions> configure
     }
 
     /// <exception cref="OptionsValidationException">The addresses cannot be read.</exception>
-    public bool Check(MilenaOptions options)
+    public bool ValidateAddresses(MilenaOptions options)
     {
         try
         {

@@ -68,7 +68,7 @@ public static class ClientHealth
     /// </summary>
     private sealed class Check(ClientFactory factory, IServiceProvider services, TimeSpan timeout) : IHealthCheck, IAsyncDisposable
     {
-        private readonly string _addresses = factory.OptionsIn(services).Addresses;
+        private readonly string _addresses = factory.GetOptions(services).Addresses;
         private readonly MilenaClient _client = factory.Connect(services, options => options with
         {
             ClientId = $"{options.ClientId}-health",

@@ -30,7 +30,7 @@ public static class ClientServices
     {
         // Report a bad address now. Nothing is connected before the first call, and so there is nothing to dispose of.
         _ = MilenaClient.Connect(addresses);
-        return Add(services, options => options.Addresses = addresses, configure, key, Addresses);
+        return RegisterClient(services, options => options.Addresses = addresses, configure, key, Addresses);
     }
 
     /// <summary>
@@ -52,7 +52,7 @@ public static class ClientServices
             addressesKey = ConfigurationPath.Combine(subsection.Path, Addresses);
         }
 
-        return Add(services, options => Bind(section, options, key), configure, key, addressesKey);
+        return RegisterClient(services, options => Bind(section, options, key), configure, key, addressesKey);
     }
 
     /// <summary>
@@ -70,7 +70,7 @@ public static class ClientServices
         this IHostApplicationBuilder builder, string connectionName, Func<ClientOptions, ClientOptions>? configure = null, object? key = null)
     {
         var path = ConfigurationPath.Combine("ConnectionStrings", connectionName);
-        return Add(builder.Services, Read, configure, key, path);
+        return RegisterClient(builder.Services, Read, configure, key, path);
 
         void Read(MilenaOptions options)
         {
@@ -88,7 +88,7 @@ public static class ClientServices
         where TOptions : IEquatable<ClientOptions> =>
         services.AddSingleton(new ClientOptionsChange(name ?? Options.DefaultName, change));
 
-    internal static MilenaClient ClientOf(IServiceProvider services, object? key)
+    internal static MilenaClient GetRequiredClient(IServiceProvider services, object? key)
     {
         if (key is null)
         {
@@ -100,7 +100,7 @@ public static class ClientServices
             ?? throw new InvalidOperationException($"There is no Milena client with the key '{key}' among the services.");
     }
 
-    private static IServiceCollection Add(
+    private static IServiceCollection RegisterClient(
         IServiceCollection services, Action<MilenaOptions> read, Func<ClientOptions, ClientOptions>? configure, object? key, string addressesKey)
     {
         // Keys of other types may have equal texts, so their options get unique names.
@@ -114,12 +114,12 @@ public static class ClientServices
 
         // Insert it first, so that the application's own Configure calls come on top. Of several clients with one key, the last one counts.
         services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<MilenaOptions>>(provider => new ConfigureNamedOptions<MilenaOptions>(
-            name, options => GetFactory(provider).Begin(options, provider))));
-        services.AddOptions<MilenaOptions>(name).Validate(factory.Check).ValidateOnStart();
+            name, options => GetFactory(provider).InitializeOptions(options, provider))));
+        services.AddOptions<MilenaOptions>(name).Validate(factory.ValidateAddresses).ValidateOnStart();
         // A null key makes an ordinary service. Try, so that a test's replacement counts wherever it was added.
-        services.TryAddKeyedSingleton<IMilenaProducer>(key, (provider, _) => new ClientInterfaces(ClientOf(provider, key)));
-        services.TryAddKeyedSingleton<IMilenaConsumer>(key, (provider, _) => new ClientInterfaces(ClientOf(provider, key)));
-        services.TryAddKeyedSingleton<IMilenaAdmin>(key, (provider, _) => new ClientInterfaces(ClientOf(provider, key)));
+        services.TryAddKeyedSingleton<IMilenaProducer>(key, (provider, _) => new ClientInterfaces(GetRequiredClient(provider, key)));
+        services.TryAddKeyedSingleton<IMilenaConsumer>(key, (provider, _) => new ClientInterfaces(GetRequiredClient(provider, key)));
+        services.TryAddKeyedSingleton<IMilenaAdmin>(key, (provider, _) => new ClientInterfaces(GetRequiredClient(provider, key)));
         if (key is null)
         {
             services.AddSingleton(factory);
@@ -149,7 +149,7 @@ public static class ClientServices
         options.Addresses = section[Addresses] ?? "";
         try
         {
-            Without(section, Addresses).Bind(options.Client, static binder => binder.ErrorOnUnknownConfiguration = true);
+            CopyWithoutKey(section, Addresses).Bind(options.Client, static binder => binder.ErrorOnUnknownConfiguration = true);
         }
         catch (InvalidOperationException e)
         {
@@ -165,7 +165,7 @@ public static class ClientServices
         }
     }
 
-    private static IConfiguration Without(IConfiguration section, string name) =>
+    private static IConfiguration CopyWithoutKey(IConfiguration section, string name) =>
         new ConfigurationBuilder().AddInMemoryCollection(section.AsEnumerable(makePathsRelative: true)
             .Where(pair => !pair.Key.Equals(name, StringComparison.OrdinalIgnoreCase))).Build();
 }

@@ -15,7 +15,7 @@ internal static class ConsumerMetrics
     /// <param name="topic">Null for a batch from several topics.</param>
     public static void RecordCall(string group, string? topic, TimeSpan took, Exception? error)
     {
-        var tags = ClientTelemetry.TagsOfProcessing(group, topic);
+        var tags = ClientTelemetry.CreateProcessingTags(group, topic);
         if (error is not null)
         {
             tags.Add("error.type", error.GetType().FullName);
@@ -26,10 +26,10 @@ internal static class ConsumerMetrics
 
     public static void CountOutcome(string group, string topic, string outcome)
     {
-        var tags = ClientTelemetry.TagsOfProcessing(group, topic);
+        var tags = ClientTelemetry.CreateProcessingTags(group, topic);
         tags.Add("milena.outcome", outcome);
         Outcomes.Add(1, tags);
     }
 
-    public static void RecordBusy(string group, int change) => Busy.Add(change, ClientTelemetry.TagsOfProcessing(group, topic: null));
+    public static void RecordBusy(string group, int change) => Busy.Add(change, ClientTelemetry.CreateProcessingTags(group, topic: null));
 }

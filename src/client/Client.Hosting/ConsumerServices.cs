@@ -42,7 +42,7 @@ public static class ConsumerServices
         this IServiceCollection services, IReadOnlyCollection<string> topics, string group,
         Func<ConsumedRecord<TKey, TValue>, IServiceProvider, CancellationToken, Task> handle, HostedConsumerOptions? options = null,
         ISerde<TKey>? keys = null, ISerde<TValue>? values = null) =>
-        Add(services, new ConsumerRegistration<TKey, TValue>(
+        RegisterConsumer(services, new ConsumerRegistration<TKey, TValue>(
             topics.ToHashSet(), group, TakesBatches: false, (records, scope, stopping) => handle(records[0], scope, stopping), options ?? new(),
             keys, values));
 
@@ -66,7 +66,7 @@ public static class ConsumerServices
         this IServiceCollection services, IReadOnlyCollection<string> topics, string group,
         Func<IReadOnlyList<ConsumedRecord<TKey, TValue>>, IServiceProvider, CancellationToken, Task> handle, HostedConsumerOptions? options = null,
         ISerde<TKey>? keys = null, ISerde<TValue>? values = null) =>
-        Add(services, new ConsumerRegistration<TKey, TValue>(topics.ToHashSet(), group, TakesBatches: true, handle, options ?? new(), keys, values));
+        RegisterConsumer(services, new ConsumerRegistration<TKey, TValue>(topics.ToHashSet(), group, TakesBatches: true, handle, options ?? new(), keys, values));
 
     /// <summary>Adds a hosted consumer whose handler class processes records in batches. Each record is processed at least once.</summary>
     /// <exception cref="ArgumentException">There is no topic, an option is out of its range, or a retry topic has the name of another.</exception>
@@ -89,7 +89,7 @@ public static class ConsumerServices
         return services;
     }
 
-    private static IServiceCollection Add<TKey, TValue>(IServiceCollection services, ConsumerRegistration<TKey, TValue> registration)
+    private static IServiceCollection RegisterConsumer<TKey, TValue>(IServiceCollection services, ConsumerRegistration<TKey, TValue> registration)
     {
         registration.Options.Check(registration.Topics);
         // AddHostedService would skip a second consumer with the same type arguments as a duplicate.

@@ -10,10 +10,10 @@ namespace Milena.Client.Hosting;
 internal sealed partial class FailedRecords(MilenaClient client, string group, HostedConsumerOptions options, TimeProvider time, ILogger logger)
 {
     private const int MaxDoublings = 20;
-    private const string Retry = "retry.";
+    private const string RetryPrefix = "retry.";
     private const string Tombstone = "tombstone";
     private static readonly string[] RetryHeaders =
-        [Retry + "topic", Retry + "partition", Retry + "offset", Retry + "group", Retry + "error", Retry + "timestamp", Retry + Tombstone];
+        [RetryPrefix + "topic", RetryPrefix + "partition", RetryPrefix + "offset", RetryPrefix + "group", RetryPrefix + "error", RetryPrefix + "timestamp", RetryPrefix + Tombstone];
 
     private readonly Dictionary<string, int> _retryTopics = options.RetryTopics.Index().ToDictionary(entry => entry.Item.Name, entry => entry.Index);
 
@@ -82,7 +82,7 @@ internal sealed partial class FailedRecords(MilenaClient client, string group, H
     }
 
     private static string? FindRetryHeader(RecordPart part, string name) =>
-        part.FindHeader(Retry + name) is { } bytes ? Encoding.UTF8.GetString(bytes) : null;
+        part.FindHeader(RetryPrefix + name) is { } bytes ? Encoding.UTF8.GetString(bytes) : null;
 
     /// <returns>The record as it was in its first topic; unchanged if a retry header is missing or malformed.</returns>
     private static ConsumedRecord<byte[], byte[]> RestoreOriginal(ConsumedRecord<byte[], byte[]> read, RecordPart part)
@@ -108,7 +108,7 @@ internal sealed partial class FailedRecords(MilenaClient client, string group, H
     private async Task<bool> TrySendAsync(
         ConsumedRecord<byte[], byte[]> record, string topic, bool isRetry, Exception cause, CancellationToken stopping)
     {
-        var prefix = isRetry ? Retry : "dead-letter.";
+        var prefix = isRetry ? RetryPrefix : "dead-letter.";
         KeyValuePair<string, byte[]?> CreateHeader(string name, string value) => new(prefix + name, Encoding.UTF8.GetBytes(value));
         try
         {
@@ -128,7 +128,7 @@ internal sealed partial class FailedRecords(MilenaClient client, string group, H
 
             if (isRetry && options.RetryTopics[_retryTopics[topic]] is { ScheduleTopic: not null } retry)
             {
-                await ScheduleAsync(record, retry, headers, stopping).ConfigureAwait(false);
+                await ScheduleRetryAsync(record, retry, headers, stopping).ConfigureAwait(false);
             }
             else
             {
@@ -144,7 +144,7 @@ internal sealed partial class FailedRecords(MilenaClient client, string group, H
         }
     }
 
-    private async Task ScheduleAsync(
+    private async Task ScheduleRetryAsync(
         ConsumedRecord<byte[], byte[]> record, RetryTopic retry, List<KeyValuePair<string, byte[]?>> headers, CancellationToken stopping)
     {
         var target = await client.Producer.FindScheduleTargetAsync(retry.ScheduleTopic!, stopping).ConfigureAwait(false);
@@ -156,7 +156,7 @@ internal sealed partial class FailedRecords(MilenaClient client, string group, H
         if (record.Value is null)
         {
             // A schedule needs a value.
-            headers.Add(new(Retry + Tombstone, "true"u8.ToArray()));
+            headers.Add(new(RetryPrefix + Tombstone, "true"u8.ToArray()));
         }
 
         // Each schedule has its own id, so that failed records of one key do not replace each other.

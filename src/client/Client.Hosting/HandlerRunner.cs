@@ -57,11 +57,11 @@ internal sealed partial class HandlerRunner : IAsyncDisposable
         {
             if (_options.HandlerTimeout is { } limit)
             {
-                await WithinAsync(limit, handle, stopping).ConfigureAwait(false);
+                await RunWithTimeoutAsync(limit, handle, stopping).ConfigureAwait(false);
             }
             else
             {
-                await InScopeAsync(handle, stopping).ConfigureAwait(false);
+                await RunInScopeAsync(handle, stopping).ConfigureAwait(false);
             }
         }
         finally
@@ -72,13 +72,13 @@ internal sealed partial class HandlerRunner : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _timer.DisposeAsync();
 
-    private async Task WithinAsync(TimeSpan limit, Func<IServiceProvider, CancellationToken, Task> handle, CancellationToken stopping)
+    private async Task RunWithTimeoutAsync(TimeSpan limit, Func<IServiceProvider, CancellationToken, Task> handle, CancellationToken stopping)
     {
         using var timeout = new CancellationTokenSource(limit, _time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(stopping, timeout.Token);
         var token = linked.Token;
         // Use another thread, so that the limit also holds for a handler that blocks.
-        var running = Task.Run(() => InScopeAsync(handle, token), CancellationToken.None);
+        var running = Task.Run(() => RunInScopeAsync(handle, token), CancellationToken.None);
         try
         {
             await running.WaitAsync(2 * limit, _time, CancellationToken.None).ConfigureAwait(false);
@@ -94,7 +94,7 @@ internal sealed partial class HandlerRunner : IAsyncDisposable
         }
     }
 
-    private async Task InScopeAsync(Func<IServiceProvider, CancellationToken, Task> handle, CancellationToken token)
+    private async Task RunInScopeAsync(Func<IServiceProvider, CancellationToken, Task> handle, CancellationToken token)
     {
         var scope = _services.CreateAsyncScope();
         await using (scope.ConfigureAwait(false))

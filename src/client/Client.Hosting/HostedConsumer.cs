@@ -37,7 +37,7 @@ internal interface IHostedConsumer
 internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, IHostedConsumer
 {
     /// <summary>How often a stopping consumer checks whether a broker responds. A broker that is back is noticed within this time.</summary>
-    private static readonly TimeSpan OutageCheck = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan OutageCheckInterval = TimeSpan.FromSeconds(2);
 
     private readonly ConsumerRegistration<TKey, TValue> _registration;
     private readonly HostedConsumerOptions _options;
@@ -46,7 +46,7 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly Backlog _backlog;
-    private IHostedConsumer[] _all = [];
+    private IHostedConsumer[] _allConsumers = [];
     private volatile Consumer<byte[], byte[]>? _consumer;
     private volatile HandlerRunner? _handlers;
     private volatile string? _readError;
@@ -57,7 +57,7 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
     {
         _options = registration.Options;
         _services = services;
-        _client = ClientServices.ClientOf(services, _options.ClientKey);
+        _client = ClientServices.GetRequiredClient(services, _options.ClientKey);
         _registration = registration with
         {
             Keys = registration.Keys ?? _client.SerdeOf<TKey>(),
@@ -90,13 +90,13 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
 
     public override Task StartAsync(CancellationToken cancellationToken)
     {
-        _all = [.. _services.GetServices<IHostedConsumer>()];
+        _allConsumers = [.. _services.GetServices<IHostedConsumer>()];
         return base.StartAsync(cancellationToken);
     }
 
     /// <summary>Stops all consumers of the host. The host stops its services in turn, so one consumer could use up the time of all.</summary>
     public override Task StopAsync(CancellationToken cancellationToken) =>
-        Task.WhenAll(_all.Select(consumer => consumer.StopAloneAsync(cancellationToken)));
+        Task.WhenAll(_allConsumers.Select(consumer => consumer.StopAloneAsync(cancellationToken)));
 
     public Task StopAloneAsync(CancellationToken cancellation) => base.StopAsync(cancellation);
 
@@ -121,7 +121,7 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
             GivenUp = givingUp.Token,
         });
         _consumer = consumer;
-        consumer.Subscribe([.. _registration.Topics, .. retryTopics], new RebalanceCallbacks { Shared = NoteJoinedAsync });
+        consumer.Subscribe([.. _registration.Topics, .. retryTopics], new RebalanceCallbacks { Shared = OnGroupJoinedAsync });
 
         await using var handlers = new HandlerRunner(_services, _options, _time, _logger);
         _handlers = handlers;
@@ -133,13 +133,13 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
             .ToList();
         try
         {
-            await ReadAsync(consumer, failedRecords, ending.Token).ConfigureAwait(false);
+            await ReadIntoBacklogAsync(consumer, failedRecords, ending.Token).ConfigureAwait(false);
         }
         finally
         {
             await ending.CancelAsync().ConfigureAwait(false);
             await Task.WhenAll(workers).ConfigureAwait(false);
-            outageCheck.Change(OutageCheck, OutageCheck);
+            outageCheck.Change(OutageCheckInterval, OutageCheckInterval);
         }
 
         try
@@ -185,7 +185,7 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
         }
     }
 
-    private async Task ReadAsync(Consumer<byte[], byte[]> consumer, FailedRecords failedRecords, CancellationToken stopping)
+    private async Task ReadIntoBacklogAsync(Consumer<byte[], byte[]> consumer, FailedRecords failedRecords, CancellationToken stopping)
     {
         while (true)
         {
@@ -218,7 +218,7 @@ internal sealed partial class HostedConsumer<TKey, TValue> : BackgroundService, 
         }
     }
 
-    private Task NoteJoinedAsync()
+    private Task OnGroupJoinedAsync()
     {
         _hasJoined = true;
         _readError = null;

@@ -15,7 +15,7 @@ public static partial class TopicServices
     /// <param name="key">The client's key, as passed to <c>AddMilenaClient</c>.</param>
     public static IServiceCollection AddMilenaTopics(this IServiceCollection services, IReadOnlyCollection<NewTopic> topics, object? key = null) =>
         services.AddSingleton<IHostedService>(provider => new Creator(
-            ClientServices.ClientOf(provider, key), topics, provider.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(TopicServices))));
+            ClientServices.GetRequiredClient(provider, key), topics, provider.GetRequiredService<ILoggerFactory>().CreateLogger(typeof(TopicServices))));
 
     [LoggerMessage(Level = LogLevel.Warning,
         Message = "The topic {Topic} has {Partitions} partitions, not {Wanted} as AddMilenaTopics asks. It stays as it is")]

@@ -51,7 +51,7 @@ internal sealed partial class Worker<TKey, TValue>(
             UnreadableRecordException? unreadable = null;
             foreach (var record in records)
             {
-                var (read, error) = await ReadAsync(record, stopping).ConfigureAwait(false);
+                var (read, error) = await DeserializeRecordAsync(record, stopping).ConfigureAwait(false);
                 if (error is not null)
                 {
                     record.IsAlone = true;
@@ -64,7 +64,7 @@ internal sealed partial class Worker<TKey, TValue>(
             if (unreadable is null)
             {
                 var attempt = records[0].Retries + records[0].Attempts + 1;
-                await HandleAsync(batch, attempt, stopping).ConfigureAwait(false);
+                await InvokeHandlerAsync(batch, attempt, stopping).ConfigureAwait(false);
             }
             else if (records.Count > 1)
             {
@@ -104,7 +104,7 @@ internal sealed partial class Worker<TKey, TValue>(
         }
     }
 
-    private async Task HandleAsync(List<ConsumedRecord<TKey, TValue>> batch, int attempt, CancellationToken stopping)
+    private async Task InvokeHandlerAsync(List<ConsumedRecord<TKey, TValue>> batch, int attempt, CancellationToken stopping)
     {
         var first = batch[0];
         var startedAt = time.GetTimestamp();
@@ -142,12 +142,12 @@ internal sealed partial class Worker<TKey, TValue>(
             return next();
         }
 
-        static ConsumedRecord<object, object> ToUntypedRecord(ConsumedRecord<TKey, TValue> record) => With<TKey, TValue, object, object>(
+        static ConsumedRecord<object, object> ToUntypedRecord(ConsumedRecord<TKey, TValue> record) => WithKeyAndValue<TKey, TValue, object, object>(
             record, record.Key, record.Value);
     }
 
     /// <summary>Returns the record, or why it cannot be read. Throws if a serde cannot fetch what it needs, such as a schema.</summary>
-    private async ValueTask<(ConsumedRecord<TKey, TValue>? Read, UnreadableRecordException? Unreadable)> ReadAsync(
+    private async ValueTask<(ConsumedRecord<TKey, TValue>? Read, UnreadableRecordException? Unreadable)> DeserializeRecordAsync(
         PendingRecord pending, CancellationToken stopping)
     {
         var record = pending.Original;
@@ -166,11 +166,11 @@ internal sealed partial class Worker<TKey, TValue>(
         {
             var key = Read(registration.Keys!, record.Key, isKey: true);
             isAtKey = false;
-            return (With(record, key, Read(registration.Values!, record.Value, isKey: false)), null);
+            return (WithKeyAndValue(record, key, Read(registration.Values!, record.Value, isKey: false)), null);
         }
         catch (Exception e) when (!Causes.IsOutOfMemory(e))
         {
-            return (null, UnreadableRecordException.Of(record, isAtKey, isAtKey ? typeof(TKey) : typeof(TValue), e));
+            return (null, UnreadableRecordException.FromSerdeError(record, isAtKey, isAtKey ? typeof(TKey) : typeof(TValue), e));
         }
 
         ValueTask PrepareAsync<T>(ISerde<T> serde, byte[]? bytes, bool isKey)
@@ -199,7 +199,7 @@ internal sealed partial class Worker<TKey, TValue>(
         }
     }
 
-    private static ConsumedRecord<TNewKey, TNewValue> With<TOldKey, TOldValue, TNewKey, TNewValue>(
+    private static ConsumedRecord<TNewKey, TNewValue> WithKeyAndValue<TOldKey, TOldValue, TNewKey, TNewValue>(
         ConsumedRecord<TOldKey, TOldValue> record, TNewKey? key, TNewValue? value) =>
         new(record.Topic, record.Partition, record.Offset, record.Timestamp, key, value, record.Headers)
         {

@@ -15,10 +15,10 @@ internal static class DefaultJson
     public static JsonSerializerOptions Options { get; } = new(JsonSerializerDefaults.Web)
     {
         IncludeFields = true,
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver().WithAddedModifier(IgnoreFields),
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver().WithAddedModifier(OmitFieldsIfTypeHasProperties),
     };
 
-    private static void IgnoreFields(JsonTypeInfo type)
+    private static void OmitFieldsIfTypeHasProperties(JsonTypeInfo type)
     {
         var fields = type.Properties
             .Where(member => member.AttributeProvider is FieldInfo field && !field.IsDefined(typeof(JsonIncludeAttribute))).ToList();

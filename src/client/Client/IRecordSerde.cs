@@ -89,7 +89,7 @@ public struct RecordPart(string topic, bool isKey, IReadOnlyList<KeyValuePair<st
 internal static class Preparation
 {
     /// <returns>Null when writing can begin.</returns>
-    public static Task? OfWriting<T>(T? value, ISerde<T> serde, RecordPart part, CancellationToken cancellation)
+    public static Task? StartForWrite<T>(T? value, ISerde<T> serde, RecordPart part, CancellationToken cancellation)
     {
         if (value is null || serde is not IRecordSerde<T> recordSerde)
         {
@@ -98,7 +98,7 @@ internal static class Preparation
 
         try
         {
-            return Pending(recordSerde.PrepareToWriteAsync(value, part, cancellation));
+            return AsTaskUnlessCompleted(recordSerde.PrepareToWriteAsync(value, part, cancellation));
         }
         catch (Exception e)
         {
@@ -107,12 +107,12 @@ internal static class Preparation
     }
 
     /// <returns>Null when reading can begin.</returns>
-    public static Task? OfReading<T>(ReadOnlySpan<byte> bytes, IRecordSerde<T> serde, RecordPart part)
+    public static Task? StartForRead<T>(ReadOnlySpan<byte> bytes, IRecordSerde<T> serde, RecordPart part)
     {
         try
         {
             // Do not cancel the preparation: if the caller cancels its wait, its next call can use what was fetched meanwhile.
-            return Pending(serde.PrepareToReadAsync(bytes, part, CancellationToken.None));
+            return AsTaskUnlessCompleted(serde.PrepareToReadAsync(bytes, part, CancellationToken.None));
         }
         catch (Exception e)
         {
@@ -121,7 +121,7 @@ internal static class Preparation
     }
 
     /// <returns>Null when there is nothing to wait for.</returns>
-    public static Task? Both(Task? key, Task? value)
+    public static Task? Combine(Task? key, Task? value)
     {
         if (key is not null && value is not null)
         {
@@ -131,7 +131,7 @@ internal static class Preparation
         return key ?? value;
     }
 
-    private static Task? Pending(ValueTask preparing)
+    private static Task? AsTaskUnlessCompleted(ValueTask preparing)
     {
         if (!preparing.IsCompletedSuccessfully)
         {

@@ -11,17 +11,17 @@ namespace Milena.Client;
 /// </remarks>
 internal static class KafkaSettings
 {
-    private const int MaxInFlight = 5;
+    private const int MaxIdempotentInFlight = 5;
 
     /// <summary>The settings that producers and consumers both have.</summary>
     public static readonly Dictionary<string, Func<ClientOptions, string, ClientOptions>> OfClient = new()
     {
         ["client.id"] = (options, text) => options with { ClientId = text },
-        ["metadata.max.age.ms"] = (options, text) => options with { MetadataMaxAge = Time(text) },
-        ["request.timeout.ms"] = (options, text) => options with { RequestTimeout = Time(text) },
-        ["default.api.timeout.ms"] = (options, text) => options with { CallTimeout = Time(text) },
-        ["retry.backoff.ms"] = (options, text) => options with { RetryBackoff = Time(text) },
-        ["retry.backoff.max.ms"] = (options, text) => options with { RetryBackoffMax = Time(text) },
+        ["metadata.max.age.ms"] = (options, text) => options with { MetadataMaxAge = ParseDuration(text) },
+        ["request.timeout.ms"] = (options, text) => options with { RequestTimeout = ParseDuration(text) },
+        ["default.api.timeout.ms"] = (options, text) => options with { CallTimeout = ParseDuration(text) },
+        ["retry.backoff.ms"] = (options, text) => options with { RetryBackoff = ParseDuration(text) },
+        ["retry.backoff.max.ms"] = (options, text) => options with { RetryBackoffMax = ParseDuration(text) },
         ["allow.auto.create.topics"] = (options, text) => options with { AllowTopicCreation = bool.Parse(text) },
     };
 
@@ -30,14 +30,14 @@ internal static class KafkaSettings
         ["acks"] = ApplyAcks,
         ["enable.idempotence"] = (options, text) => options with { Idempotent = bool.Parse(text) },
         ["max.in.flight.requests.per.connection"] = (options, text) =>
-            options with { MaxInFlight = Number(text), Idempotent = options.Idempotent && Number(text) <= MaxInFlight },
-        ["linger.ms"] = (options, text) => options with { Linger = Time(text) },
-        ["batch.size"] = (options, text) => options with { BatchBytes = Number(text) },
+            options with { MaxInFlight = ParseInt(text), Idempotent = options.Idempotent && ParseInt(text) <= MaxIdempotentInFlight },
+        ["linger.ms"] = (options, text) => options with { Linger = ParseDuration(text) },
+        ["batch.size"] = (options, text) => options with { BatchBytes = ParseInt(text) },
         ["buffer.memory"] = (options, text) => options with { BufferBytes = long.Parse(text, CultureInfo.InvariantCulture) },
-        ["max.request.size"] = (options, text) => options with { MaxRequestBytes = Number(text) },
-        ["delivery.timeout.ms"] = (options, text) => options with { DeliveryTimeout = Time(text) },
-        ["transaction.timeout.ms"] = (options, text) => options with { TransactionTimeout = Time(text) },
-        ["compression.type"] = (options, text) => options with { Compression = Name<CompressionCodec>(text) },
+        ["max.request.size"] = (options, text) => options with { MaxRequestBytes = ParseInt(text) },
+        ["delivery.timeout.ms"] = (options, text) => options with { DeliveryTimeout = ParseDuration(text) },
+        ["transaction.timeout.ms"] = (options, text) => options with { TransactionTimeout = ParseDuration(text) },
+        ["compression.type"] = (options, text) => options with { Compression = ParseEnum<CompressionCodec>(text) },
         ["compression.gzip.level"] = (options, text) => ApplyCompressionLevel(options, CompressionCodec.Gzip, text),
         ["compression.lz4.level"] = (options, text) => ApplyCompressionLevel(options, CompressionCodec.Lz4, text),
         ["compression.zstd.level"] = (options, text) => ApplyCompressionLevel(options, CompressionCodec.Zstd, text),
@@ -48,22 +48,22 @@ internal static class KafkaSettings
     {
         // The group is no option. Callers read it themselves.
         ["group.id"] = (options, _) => options,
-        ["auto.offset.reset"] = (options, text) => options with { OffsetReset = Reset(text) },
+        ["auto.offset.reset"] = (options, text) => options with { OffsetReset = ParseOffsetReset(text) },
         ["isolation.level"] = (options, text) =>
-            options with { ReadCommitted = Choice(text, "read_uncommitted", "read_committed") == "read_committed" },
-        ["group.protocol"] = (options, text) => options with { GroupProtocol = Name<GroupProtocol>(text) },
+            options with { ReadCommitted = ParseChoice(text, "read_uncommitted", "read_committed") == "read_committed" },
+        ["group.protocol"] = (options, text) => options with { GroupProtocol = ParseEnum<GroupProtocol>(text) },
         ["partition.assignment.strategy"] = (options, text) =>
-            options with { Assignors = [.. text.Split(',', StringSplitOptions.TrimEntries).Select(AssignorOf)] },
-        ["session.timeout.ms"] = (options, text) => options with { SessionTimeout = Time(text) },
-        ["heartbeat.interval.ms"] = (options, text) => options with { HeartbeatInterval = Time(text) },
-        ["max.poll.interval.ms"] = (options, text) => options with { MaxPollInterval = Time(text) },
-        ["max.poll.records"] = (options, text) => options with { MaxBatchRecords = Number(text) },
+            options with { Assignors = [.. text.Split(',', StringSplitOptions.TrimEntries).Select(ParseAssignor)] },
+        ["session.timeout.ms"] = (options, text) => options with { SessionTimeout = ParseDuration(text) },
+        ["heartbeat.interval.ms"] = (options, text) => options with { HeartbeatInterval = ParseDuration(text) },
+        ["max.poll.interval.ms"] = (options, text) => options with { MaxPollInterval = ParseDuration(text) },
+        ["max.poll.records"] = (options, text) => options with { MaxBatchRecords = ParseInt(text) },
         ["group.instance.id"] = (options, text) => options with { InstanceId = text },
         ["client.rack"] = (options, text) => options with { Rack = text },
-        ["fetch.min.bytes"] = (options, text) => options with { MinBytes = Number(text) },
-        ["fetch.max.bytes"] = (options, text) => options with { MaxBytes = Number(text) },
-        ["fetch.max.wait.ms"] = (options, text) => options with { MaxWait = Time(text) },
-        ["max.partition.fetch.bytes"] = (options, text) => options with { MaxPartitionBytes = Number(text) },
+        ["fetch.min.bytes"] = (options, text) => options with { MinBytes = ParseInt(text) },
+        ["fetch.max.bytes"] = (options, text) => options with { MaxBytes = ParseInt(text) },
+        ["fetch.max.wait.ms"] = (options, text) => options with { MaxWait = ParseDuration(text) },
+        ["max.partition.fetch.bytes"] = (options, text) => options with { MaxPartitionBytes = ParseInt(text) },
         ["check.crcs"] = (options, text) => options with { CheckCrcs = bool.Parse(text) },
     };
 
@@ -81,16 +81,16 @@ internal static class KafkaSettings
             return options;
         }
 
-        return options with { CompressionLevel = Number(text) };
+        return options with { CompressionLevel = ParseInt(text) };
     }
 
     private static ProducerOptions ApplyIgnoreKeys(ProducerOptions options, string text) =>
         bool.Parse(text) ? options with { Partitioner = Partitioners.Random } : options;
 
-    private static int Number(string text) => int.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
+    private static int ParseInt(string text) => int.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
 
     /// <summary>Configurations write Java's largest <c>long</c> for "never". It is cut to 24 days, which timers can count.</summary>
-    private static TimeSpan Time(string text)
+    private static TimeSpan ParseDuration(string text)
     {
         var ms = long.Parse(text, NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture);
         if (ms < 0)
@@ -101,7 +101,7 @@ internal static class KafkaSettings
         return TimeSpan.FromMilliseconds(Math.Min(ms, int.MaxValue));
     }
 
-    private static T Name<T>(string text)
+    private static T ParseEnum<T>(string text)
         where T : struct, Enum
     {
         if (!Enum.GetNames<T>().Contains(text, StringComparer.OrdinalIgnoreCase))
@@ -113,7 +113,7 @@ internal static class KafkaSettings
     }
 
     /// <returns>The choice that equals the text, ignoring case.</returns>
-    private static string Choice(string text, params string[] choices)
+    private static string ParseChoice(string text, params string[] choices)
     {
         var index = Array.FindIndex(choices, choice => choice.Equals(text, StringComparison.OrdinalIgnoreCase));
         if (index < 0)
@@ -124,7 +124,7 @@ internal static class KafkaSettings
         return choices[index];
     }
 
-    private static OffsetReset Reset(string text)
+    private static OffsetReset ParseOffsetReset(string text)
     {
         const string ByDuration = "by_duration:";
         if (text.StartsWith(ByDuration, StringComparison.OrdinalIgnoreCase))
@@ -132,7 +132,7 @@ internal static class KafkaSettings
             return OffsetReset.ByDuration(XmlConvert.ToTimeSpan(text[ByDuration.Length..]));
         }
 
-        return Choice(text, "earliest", "latest", "none") switch
+        return ParseChoice(text, "earliest", "latest", "none") switch
         {
             "earliest" => OffsetReset.Earliest,
             "latest" => OffsetReset.Latest,
@@ -141,7 +141,7 @@ internal static class KafkaSettings
     }
 
     /// <param name="text">A class of the Java client, or the strategy's own name.</param>
-    private static Assignor AssignorOf(string text)
+    private static Assignor ParseAssignor(string text)
     {
         Assignor[] all = [Assignor.Range, Assignor.RoundRobin, Assignor.Sticky, Assignor.CooperativeSticky];
         var unqualifiedName = text[(text.LastIndexOf('.') + 1)..];

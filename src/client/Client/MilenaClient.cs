@@ -42,7 +42,7 @@ public sealed class MilenaClient : IAsyncDisposable
     /// <exception cref="FormatException">An address cannot be read, or they are of both kinds.</exception>
     public static MilenaClient Connect(string addresses, ClientOptions? options = null)
     {
-        var allAddresses = Split(addresses);
+        var allAddresses = SplitAddresses(addresses);
         var akkaAddresses = allAddresses.Where(ClusterAddress.IsMeantBy).Select(ClusterAddress.Parse).ToList();
         if (akkaAddresses.Count == 0)
         {
@@ -72,7 +72,7 @@ public sealed class MilenaClient : IAsyncDisposable
     /// <exception cref="FormatException">An address cannot be read.</exception>
     public static MilenaClient Connect(ITransport transport, string addresses, ClientOptions? options = null)
     {
-        var brokers = Split(addresses).Select(AddressOf).ToList();
+        var brokers = SplitAddresses(addresses).Select(ParseBootstrapBroker).ToList();
         if (brokers.Count == 0)
         {
             throw new FormatException("There is no address of a broker, such as localhost:9092.");
@@ -291,7 +291,7 @@ public sealed class MilenaClient : IAsyncDisposable
     internal ISerde<T> SerdeOf<T>() => Serdes.For<T>(Options.DefaultSerdes);
 
     /// <summary>Another client of the same cluster, with the same login and other options. To be disposed before this client.</summary>
-    internal MilenaClient With(ClientOptions options) => new(_cluster.With(options));
+    internal MilenaClient With(ClientOptions options) => new(_cluster.WithOptions(options));
 
     /// <summary>Closes all connections at once. Buffered records fail, so that <see cref="DisposeAsync"/> does not wait for them.</summary>
     internal Task AbortAsync() => _cluster.DisposeAsync().AsTask();
@@ -307,9 +307,9 @@ public sealed class MilenaClient : IAsyncDisposable
         await _cluster.DisposeAsync().ConfigureAwait(false);
     }
 
-    private static string[] Split(string addresses) => addresses.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+    private static string[] SplitAddresses(string addresses) => addresses.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
-    private static BrokerView AddressOf(string address, int index)
+    private static BrokerView ParseBootstrapBroker(string address, int index)
     {
         var host = address;
         var port = DefaultPort;
@@ -321,7 +321,7 @@ public sealed class MilenaClient : IAsyncDisposable
         }
 
         host = host.Trim('[', ']');
-        if (host.Length == 0 || !host.All(IsOfHost) || !isPortValid)
+        if (host.Length == 0 || !host.All(IsHostCharacter) || !isPortValid)
         {
             throw new FormatException($"'{address}' is no address of a broker, such as localhost:9092. Several have commas in between.");
         }
@@ -349,5 +349,5 @@ public sealed class MilenaClient : IAsyncDisposable
     /// Whether a character is valid in a host name or IP address. Without this check, a URL or a wrong separator would be retried as a host name
     /// until the call timeout.
     /// </summary>
-    private static bool IsOfHost(char character) => char.IsLetterOrDigit(character) || character is '.' or '-' or '_' or ':' or '%';
+    private static bool IsHostCharacter(char character) => char.IsLetterOrDigit(character) || character is '.' or '-' or '_' or ':' or '%';
 }

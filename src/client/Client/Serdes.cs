@@ -32,20 +32,20 @@ public static class Serdes
 {
     private const string NeedsReflection = "System.Text.Json reflects on the type, unless the options have a source-generated resolver.";
 
-    private static readonly Dictionary<Type, object> Known = new()
+    private static readonly Dictionary<Type, object> BuiltInSerdes = new()
     {
         [typeof(string)] = new Serde<string>(static (value, to) => Encoding.UTF8.GetBytes(value, to), Encoding.UTF8.GetString),
         [typeof(byte[])] = new Serde<byte[]>(static (value, to) => to.Write(value), static bytes => bytes.ToArray()),
         [typeof(ReadOnlyMemory<byte>)] = new Serde<ReadOnlyMemory<byte>>(static (value, to) => to.Write(value.Span), static bytes => bytes.ToArray()),
         [typeof(bool)] = new Serde<bool>(
-            static (value, to) => Put(value ? (byte)1 : (byte)0, to), static bytes => Sized(bytes, 1)[0] != 0),
-        [typeof(short)] = new Serde<short>(Put, static bytes => BinaryPrimitives.ReadInt16BigEndian(Sized(bytes, sizeof(short)))),
-        [typeof(int)] = new Serde<int>(Put, static bytes => BinaryPrimitives.ReadInt32BigEndian(Sized(bytes, sizeof(int)))),
-        [typeof(long)] = new Serde<long>(Put, static bytes => BinaryPrimitives.ReadInt64BigEndian(Sized(bytes, sizeof(long)))),
-        [typeof(float)] = new Serde<float>(static (value, to) => Put(BitConverter.SingleToInt32Bits(value), to),
-            static bytes => BinaryPrimitives.ReadSingleBigEndian(Sized(bytes, sizeof(float)))),
-        [typeof(double)] = new Serde<double>(static (value, to) => Put(BitConverter.DoubleToInt64Bits(value), to),
-            static bytes => BinaryPrimitives.ReadDoubleBigEndian(Sized(bytes, sizeof(double)))),
+            static (value, to) => WriteBigEndian(value ? (byte)1 : (byte)0, to), static bytes => RequireLength(bytes, 1)[0] != 0),
+        [typeof(short)] = new Serde<short>(WriteBigEndian, static bytes => BinaryPrimitives.ReadInt16BigEndian(RequireLength(bytes, sizeof(short)))),
+        [typeof(int)] = new Serde<int>(WriteBigEndian, static bytes => BinaryPrimitives.ReadInt32BigEndian(RequireLength(bytes, sizeof(int)))),
+        [typeof(long)] = new Serde<long>(WriteBigEndian, static bytes => BinaryPrimitives.ReadInt64BigEndian(RequireLength(bytes, sizeof(long)))),
+        [typeof(float)] = new Serde<float>(static (value, to) => WriteBigEndian(BitConverter.SingleToInt32Bits(value), to),
+            static bytes => BinaryPrimitives.ReadSingleBigEndian(RequireLength(bytes, sizeof(float)))),
+        [typeof(double)] = new Serde<double>(static (value, to) => WriteBigEndian(BitConverter.DoubleToInt64Bits(value), to),
+            static bytes => BinaryPrimitives.ReadDoubleBigEndian(RequireLength(bytes, sizeof(double)))),
         [typeof(Guid)] = new Serde<Guid>(
             static (value, to) => Encoding.ASCII.GetBytes(value.ToString(), to), static bytes => Guid.Parse(Encoding.ASCII.GetString(bytes))),
     };
@@ -57,7 +57,7 @@ public static class Serdes
     public static ISerde<T> For<T>() => SerdeCache<T>.Serde
         ?? throw new NotSupportedException(
             $"Keys and values of the type {typeof(T)} need an ISerde, such as Serdes.Json<T>(). "
-                + $"Built in are {string.Join(", ", Known.Keys.Select(type => type.Name))}.");
+                + $"Built in are {string.Join(", ", BuiltInSerdes.Keys.Select(type => type.Name))}.");
 
     /// <summary>Plain JSON in UTF-8, without a schema or a registry. Reading other bytes throws a <see cref="JsonException"/>.</summary>
     /// <param name="options">Null for the default of Milena.Streams: <see cref="JsonSerializerOptions.Web"/>, and tuples with their items.</param>
@@ -85,7 +85,7 @@ public static class Serdes
         }
 
         var type = Nullable.GetUnderlyingType(typeof(T)) ?? typeof(T);
-        return Known.ContainsKey(type) ? For<T>() : others.For<T>();
+        return BuiltInSerdes.ContainsKey(type) ? For<T>() : others.For<T>();
     }
 
     /// <summary>Reads a key or value as consumers do, with whatever has to be fetched before. For code that got its bytes in another way.</summary>
@@ -107,7 +107,7 @@ public static class Serdes
         }
     }
 
-    private static void Put<T>(T number, IBufferWriter<byte> destination)
+    private static void WriteBigEndian<T>(T number, IBufferWriter<byte> destination)
         where T : IBinaryInteger<T>
     {
         var span = destination.GetSpan(number.GetByteCount());
@@ -115,7 +115,7 @@ public static class Serdes
         destination.Advance(bytesWritten);
     }
 
-    private static ReadOnlySpan<byte> Sized(ReadOnlySpan<byte> bytes, int length)
+    private static ReadOnlySpan<byte> RequireLength(ReadOnlySpan<byte> bytes, int length)
     {
         if (bytes.Length != length)
         {
@@ -128,7 +128,7 @@ public static class Serdes
     /// <summary>Caches the serde of a type, to avoid a dictionary lookup for each record.</summary>
     private static class SerdeCache<T>
     {
-        public static ISerde<T>? Serde { get; } = Known.GetValueOrDefault(typeof(T)) as ISerde<T>;
+        public static ISerde<T>? Serde { get; } = BuiltInSerdes.GetValueOrDefault(typeof(T)) as ISerde<T>;
     }
 
     private sealed class JsonSource(JsonSerializerOptions options) : ISerdeSource

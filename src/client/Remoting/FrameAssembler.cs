@@ -12,65 +12,65 @@ namespace Milena.Remoting;
 /// </param>
 internal sealed class FrameAssembler(Action<byte[], int> completed)
 {
-    private const int TrustedBytes = 1024 * 1024;
+    private const int MaxInitialBufferBytes = 1024 * 1024;
     private const long GrowthFactor = 4;
 
-    private readonly byte[] _size = new byte[sizeof(int)];
-    private int _sizeFilled;
+    private readonly byte[] _lengthPrefix = new byte[sizeof(int)];
+    private int _prefixBytesRead;
     private byte[]? _frame;
-    private int _length;
-    private int _filled;
+    private int _frameLength;
+    private int _frameBytesRead;
 
     /// <exception cref="InvalidDataException">The bytes are not valid response frames.</exception>
     public void Add(ReadOnlySpan<byte> bytes)
     {
         while (!bytes.IsEmpty)
         {
-            bytes = _frame is null ? AddToSize(bytes) : AddToFrame(_frame, bytes);
+            bytes = _frame is null ? ReadLengthPrefix(bytes) : ReadFrameBody(_frame, bytes);
         }
     }
 
-    private ReadOnlySpan<byte> AddToSize(ReadOnlySpan<byte> bytes)
+    private ReadOnlySpan<byte> ReadLengthPrefix(ReadOnlySpan<byte> bytes)
     {
-        var count = Math.Min(bytes.Length, sizeof(int) - _sizeFilled);
-        bytes[..count].CopyTo(_size.AsSpan(_sizeFilled));
-        _sizeFilled += count;
-        if (_sizeFilled == sizeof(int))
+        var count = Math.Min(bytes.Length, sizeof(int) - _prefixBytesRead);
+        bytes[..count].CopyTo(_lengthPrefix.AsSpan(_prefixBytesRead));
+        _prefixBytesRead += count;
+        if (_prefixBytesRead == sizeof(int))
         {
-            _length = BinaryPrimitives.ReadInt32BigEndian(_size);
+            _frameLength = BinaryPrimitives.ReadInt32BigEndian(_lengthPrefix);
             // A response has at least its correlation id.
-            if (_length is < sizeof(int) or > Frames.MaxBytes)
+            if (_frameLength is < sizeof(int) or > Frames.MaxBytes)
             {
-                throw new InvalidDataException($"The node announces a response of {_length} bytes.");
+                throw new InvalidDataException($"The node announces a response of {_frameLength} bytes.");
             }
 
-            _sizeFilled = 0;
-            _filled = 0;
-            _frame = BytePool.Rent(Math.Min(_length, TrustedBytes));
+            _prefixBytesRead = 0;
+            _frameBytesRead = 0;
+            _frame = BytePool.Rent(Math.Min(_frameLength, MaxInitialBufferBytes));
         }
 
         return bytes[count..];
     }
 
-    private ReadOnlySpan<byte> AddToFrame(byte[] frame, ReadOnlySpan<byte> bytes)
+    private ReadOnlySpan<byte> ReadFrameBody(byte[] frame, ReadOnlySpan<byte> bytes)
     {
-        var count = Math.Min(bytes.Length, _length - _filled);
-        if (_filled + count > frame.Length)
+        var count = Math.Min(bytes.Length, _frameLength - _frameBytesRead);
+        if (_frameBytesRead + count > frame.Length)
         {
-            var grownSize = Math.Max(_filled + count, GrowthFactor * frame.Length);
-            var larger = BytePool.Rent((int)Math.Min(_length, grownSize));
-            frame.AsSpan(0, _filled).CopyTo(larger);
+            var grownSize = Math.Max(_frameBytesRead + count, GrowthFactor * frame.Length);
+            var larger = BytePool.Rent((int)Math.Min(_frameLength, grownSize));
+            frame.AsSpan(0, _frameBytesRead).CopyTo(larger);
             BytePool.Return(frame);
             frame = larger;
             _frame = larger;
         }
 
-        bytes[..count].CopyTo(frame.AsSpan(_filled));
-        _filled += count;
-        if (_filled == _length)
+        bytes[..count].CopyTo(frame.AsSpan(_frameBytesRead));
+        _frameBytesRead += count;
+        if (_frameBytesRead == _frameLength)
         {
             _frame = null;
-            completed(frame, _length);
+            completed(frame, _frameLength);
         }
 
         return bytes[count..];

@@ -7,24 +7,24 @@ public sealed class IncomingCredit(int window)
 {
     private const int ReportsPerWindow = 4;
 
-    private long _arrived;
-    private long _taken;
-    private long _sent;
+    private long _receivedBytes;
+    private long _consumedBytes;
+    private long _reportedBytes;
 
     /// <summary>The total bytes consumed so far.</summary>
-    public long TakenBytes => Interlocked.Read(ref _taken);
+    public long TakenBytes => Interlocked.Read(ref _consumedBytes);
 
     /// <summary>Checks a piece that has arrived.</summary>
     /// <returns>Null if this is the expected piece; otherwise the reason why the session must end.</returns>
     public string? WhyRefused(Piece piece)
     {
-        if (piece.Position != _arrived)
+        if (piece.Position != _receivedBytes)
         {
-            return $"a piece is missing: byte {_arrived} was to come next, and byte {piece.Position} came";
+            return $"a piece is missing: byte {_receivedBytes} was to come next, and byte {piece.Position} came";
         }
 
-        _arrived += piece.Body.Length;
-        var unconsumedBytes = _arrived - TakenBytes;
+        _receivedBytes += piece.Body.Length;
+        var unconsumedBytes = _receivedBytes - TakenBytes;
         if (unconsumedBytes > (long)window + Piece.MaxBytes)
         {
             return $"more than {window} bytes came without waiting until they were taken";
@@ -37,13 +37,13 @@ public sealed class IncomingCredit(int window)
     /// <returns>Whether to report the consumed bytes now, because the sender may soon run out of credit.</returns>
     public bool Take(int bytes)
     {
-        var consumed = Interlocked.Add(ref _taken, bytes);
-        if (consumed - _sent < window / ReportsPerWindow)
+        var consumed = Interlocked.Add(ref _consumedBytes, bytes);
+        if (consumed - _reportedBytes < window / ReportsPerWindow)
         {
             return false;
         }
 
-        _sent = consumed;
+        _reportedBytes = consumed;
         return true;
     }
 }

@@ -7,24 +7,24 @@ namespace Milena.Remoting;
 public sealed class OutgoingPieces(Action<Piece> send, int window)
 {
     private readonly Lock _gate = new();
-    private byte[] _piece = [];
+    private byte[] _buffer = [];
     private int _filled = Piece.HeaderBytes;
-    private long _sent;
-    private long _taken;
-    private Exception? _end;
-    private TaskCompletionSource? _capacity;
+    private long _sentBytes;
+    private long _consumedBytes;
+    private Exception? _endReason;
+    private TaskCompletionSource? _creditSignal;
 
     /// <summary>Space for the next bytes, at least one; to be followed by <see cref="AdvanceAsync"/>.</summary>
     public Memory<byte> Free
     {
         get
         {
-            if (_piece.Length == 0)
+            if (_buffer.Length == 0)
             {
-                _piece = GC.AllocateUninitializedArray<byte>(Piece.MaxBytes);
+                _buffer = GC.AllocateUninitializedArray<byte>(Piece.MaxBytes);
             }
 
-            return _piece.AsMemory(_filled);
+            return _buffer.AsMemory(_filled);
         }
     }
 
@@ -33,7 +33,7 @@ public sealed class OutgoingPieces(Action<Piece> send, int window)
     public ValueTask AdvanceAsync(int bytes)
     {
         _filled += bytes;
-        return _filled == _piece.Length ? FlushAsync() : ValueTask.CompletedTask;
+        return _filled == _buffer.Length ? FlushAsync() : ValueTask.CompletedTask;
     }
 
     /// <summary>Completes when all bytes are in pieces. The last piece may not be sent yet.</summary>
@@ -66,18 +66,18 @@ public sealed class OutgoingPieces(Action<Piece> send, int window)
         }
 
         byte[] pieceBytes;
-        if (_filled == _piece.Length)
+        if (_filled == _buffer.Length)
         {
-            pieceBytes = _piece;
-            _piece = [];
+            pieceBytes = _buffer;
+            _buffer = [];
         }
         else
         {
             // A partial piece is copied out, so that the buffer can be reused.
-            pieceBytes = _piece[.._filled];
+            pieceBytes = _buffer[.._filled];
         }
 
-        var piece = Piece.Of(_sent - bytes, pieceBytes);
+        var piece = Piece.Of(_sentBytes - bytes, pieceBytes);
         _filled = Piece.HeaderBytes;
         send(piece);
     }
@@ -87,8 +87,8 @@ public sealed class OutgoingPieces(Action<Piece> send, int window)
     {
         lock (_gate)
         {
-            _taken = Math.Max(_taken, bytes);
-            Interlocked.Exchange(ref _capacity, null)?.SetResult();
+            _consumedBytes = Math.Max(_consumedBytes, bytes);
+            Interlocked.Exchange(ref _creditSignal, null)?.SetResult();
         }
     }
 
@@ -97,8 +97,8 @@ public sealed class OutgoingPieces(Action<Piece> send, int window)
     {
         lock (_gate)
         {
-            _end ??= reason;
-            Interlocked.Exchange(ref _capacity, null)?.SetResult();
+            _endReason ??= reason;
+            Interlocked.Exchange(ref _creditSignal, null)?.SetResult();
         }
     }
 
@@ -106,21 +106,21 @@ public sealed class OutgoingPieces(Action<Piece> send, int window)
     {
         lock (_gate)
         {
-            if (_end is not null)
+            if (_endReason is not null)
             {
-                throw new IOException(_end.Message, _end);
+                throw new IOException(_endReason.Message, _endReason);
             }
 
             // One piece may always go, however small the window is.
-            if (_sent == _taken || _sent + bytes - _taken <= window)
+            if (_sentBytes == _consumedBytes || _sentBytes + bytes - _consumedBytes <= window)
             {
-                _sent += bytes;
+                _sentBytes += bytes;
                 creditAvailable = Task.CompletedTask;
                 return true;
             }
 
-            _capacity ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            creditAvailable = _capacity.Task;
+            _creditSignal ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            creditAvailable = _creditSignal.Task;
             return false;
         }
     }

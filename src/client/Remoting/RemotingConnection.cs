@@ -18,23 +18,23 @@ internal sealed class RemotingConnection : IBrokerConnection
 {
     private readonly string? _clientId;
     private readonly TaskCompletionSource<OutgoingPieces> _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly SemaphoreSlim _sending = new(1, 1);
+    private readonly SemaphoreSlim _sendLock = new(1, 1);
     private readonly ConcurrentDictionary<int, TaskCompletionSource<(byte[] Buffer, int Length)>> _pending = new();
     private readonly FrameAssembler _responses;
     private readonly IActorRef _session;
     private readonly ResponseTimeouts _timeouts = new(TimeProvider.System);
     private BrokerVersions _versions = new([]);
-    private Exception? _end;
+    private Exception? _closeReason;
     private int _correlationId;
 
     private RemotingConnection(ActorSystem system, IReadOnlyList<Address> candidates, string? clientId, SessionSettings settings)
     {
         _clientId = clientId;
-        _responses = new FrameAssembler(OnResponse);
+        _responses = new FrameAssembler(CompletePendingRequest);
         _session = system.ActorOf(SessionActor.Props(this, candidates, settings));
     }
 
-    public bool IsClosed => Volatile.Read(ref _end) is not null;
+    public bool IsClosed => Volatile.Read(ref _closeReason) is not null;
 
     /// <param name="candidates">
     /// The possible addresses of one node. Only its configured address works, because Akka drops messages that are sent to any other name.
@@ -49,7 +49,7 @@ internal sealed class RemotingConnection : IBrokerConnection
         try
         {
             await connection._opened.Task.WaitAsync(timeout, cancellation).ConfigureAwait(false);
-            using var response = await connection.RequestAsync<ApiVersionsResponse>(
+            using var response = await connection.RequestWithTimeoutAsync<ApiVersionsResponse>(
                 ApiKey.ApiVersions, BrokerVersions.RequestVersion, BrokerVersions.Request(), timeout, cancellation).ConfigureAwait(false);
             connection._versions = BrokerVersions.Of(response.Message);
             return connection;
@@ -79,11 +79,11 @@ internal sealed class RemotingConnection : IBrokerConnection
 
     /// <inheritdoc/>
     public async Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
-        where T : IResponseMessage => await RequestAsync<T>(key, VersionOf(key), request, timeout, cancellation).ConfigureAwait(false);
+        where T : IResponseMessage => await RequestWithTimeoutAsync<T>(key, VersionOf(key), request, timeout, cancellation).ConfigureAwait(false);
 
     /// <inheritdoc/>
     public async Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation) =>
-        await SendAsync(key, VersionOf(key), request, Interlocked.Increment(ref _correlationId), cancellation).ConfigureAwait(false);
+        await SendFrameAsync(key, VersionOf(key), request, Interlocked.Increment(ref _correlationId), cancellation).ConfigureAwait(false);
 
     /// <summary>Closes the connection; requests in progress fail.</summary>
     public ValueTask DisposeAsync()
@@ -94,11 +94,11 @@ internal sealed class RemotingConnection : IBrokerConnection
     }
 
     /// <summary>Call it when the node has opened the session and accepts requests.</summary>
-    public void Opened(OutgoingPieces requests)
+    public void OnSessionOpened(OutgoingPieces requests)
     {
         _opened.TrySetResult(requests);
         // If the connection was closed meanwhile, end the writer too. Otherwise it would wait for credit forever.
-        if (Volatile.Read(ref _end) is { } end)
+        if (Volatile.Read(ref _closeReason) is { } end)
         {
             requests.End(end);
         }
@@ -106,12 +106,12 @@ internal sealed class RemotingConnection : IBrokerConnection
 
     /// <summary>The next bytes from the node. One caller at a time.</summary>
     /// <exception cref="InvalidDataException">The bytes are not valid response frames.</exception>
-    public void Arrived(ReadOnlySpan<byte> bytes) => _responses.Add(bytes);
+    public void OnBytesReceived(ReadOnlySpan<byte> bytes) => _responses.Add(bytes);
 
     /// <summary>Fails all requests in progress, and later ones. Only the first reason counts.</summary>
     public void End(Exception reason)
     {
-        if (Interlocked.CompareExchange(ref _end, reason, null) is not null)
+        if (Interlocked.CompareExchange(ref _closeReason, reason, null) is not null)
         {
             return;
         }
@@ -123,15 +123,15 @@ internal sealed class RemotingConnection : IBrokerConnection
 
         // Observe the exception, because nothing may be awaiting this task.
         _ = _opened.Task.Exception;
-        FailPending(reason);
+        FailPendingRequests(reason);
     }
 
-    private async Task<Answer<T>> RequestAsync<T>(ApiKey key, short version, IRequestMessage request, TimeSpan timeout,
+    private async Task<Answer<T>> RequestWithTimeoutAsync<T>(ApiKey key, short version, IRequestMessage request, TimeSpan timeout,
         CancellationToken cancellation)
         where T : IResponseMessage
     {
         var id = Interlocked.Increment(ref _correlationId);
-        var exchange = ExchangeAsync(key, version, request, id, cancellation);
+        var exchange = ExchangeFramesAsync(key, version, request, id, cancellation);
         byte[] buffer;
         int length;
         try
@@ -165,14 +165,14 @@ internal sealed class RemotingConnection : IBrokerConnection
         }
     }
 
-    private async Task<(byte[] Buffer, int Length)> ExchangeAsync(
+    private async Task<(byte[] Buffer, int Length)> ExchangeFramesAsync(
         ApiKey key, short version, IRequestMessage request, int id, CancellationToken cancellation)
     {
         var pending = new TaskCompletionSource<(byte[] Buffer, int Length)>(TaskCreationOptions.RunContinuationsAsynchronously);
         _pending[id] = pending;
         try
         {
-            await SendAsync(key, version, request, id, cancellation).ConfigureAwait(false);
+            await SendFrameAsync(key, version, request, id, cancellation).ConfigureAwait(false);
         }
         catch
         {
@@ -181,19 +181,19 @@ internal sealed class RemotingConnection : IBrokerConnection
         }
 
         // The connection may have ended, and failed the pending requests, just before this one was added.
-        if (Volatile.Read(ref _end) is { } end)
+        if (Volatile.Read(ref _closeReason) is { } end)
         {
-            FailPending(end);
+            FailPendingRequests(end);
         }
 
         return await pending.Task.ConfigureAwait(false);
     }
 
-    private async Task SendAsync(ApiKey key, short version, IRequestMessage request, int correlationId, CancellationToken cancellation)
+    private async Task SendFrameAsync(ApiKey key, short version, IRequestMessage request, int correlationId, CancellationToken cancellation)
     {
         using var frame = Frames.Encode(key, version, correlationId, _clientId, request);
         var requests = await _opened.Task.ConfigureAwait(false);
-        await _sending.WaitAsync(cancellation).ConfigureAwait(false);
+        await _sendLock.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
             // Do not cancel in the middle of a frame: the node could not parse the following bytes.
@@ -202,11 +202,11 @@ internal sealed class RemotingConnection : IBrokerConnection
         }
         finally
         {
-            _sending.Release();
+            _sendLock.Release();
         }
     }
 
-    private void OnResponse(byte[] frame, int length)
+    private void CompletePendingRequest(byte[] frame, int length)
     {
         var correlationId = BinaryPrimitives.ReadInt32BigEndian(frame);
         if (!_pending.TryRemove(correlationId, out var pending) || !pending.TrySetResult((frame, length)))
@@ -216,7 +216,7 @@ internal sealed class RemotingConnection : IBrokerConnection
         }
     }
 
-    private void FailPending(Exception reason)
+    private void FailPendingRequests(Exception reason)
     {
         foreach (var (id, _) in _pending)
         {

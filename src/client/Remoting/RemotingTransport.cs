@@ -17,12 +17,12 @@ public sealed class RemotingTransport : ITransport
     /// <summary>The name that the actor systems of nodes have by default.</summary>
     public const string DefaultSystemName = "milena";
 
-    private static readonly TimeSpan EndTimeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan TerminationTimeout = TimeSpan.FromSeconds(5);
 
     private readonly string _systemName;
     private readonly SessionSettings _settings;
-    private readonly ActorSystem? _given;
-    private readonly Dictionary<IPAddress, Task<ActorSystem>> _own = [];
+    private readonly ActorSystem? _applicationSystem;
+    private readonly Dictionary<IPAddress, Task<ActorSystem>> _ownedSystems = [];
     private readonly Lock _lock = new();
     private bool _isDisposed;
 
@@ -54,7 +54,7 @@ public sealed class RemotingTransport : ITransport
                 "The actor system cannot be reached by others: its configuration needs akka.actor.provider = remote or cluster.", nameof(system));
         }
 
-        _given = system;
+        _applicationSystem = system;
     }
 
     /// <inheritdoc/>
@@ -63,12 +63,12 @@ public sealed class RemotingTransport : ITransport
     /// <inheritdoc/>
     public async Task<IBrokerConnection> ConnectAsync(string host, int port, string? clientId, TimeSpan timeout, CancellationToken cancellation)
     {
-        var addresses = await ResolveAsync(host, cancellation).ConfigureAwait(false);
-        var system = _given;
+        var addresses = await ResolveHostAsync(host, cancellation).ConfigureAwait(false);
+        var system = _applicationSystem;
         if (system is null)
         {
-            var localAddress = LocalAddress(addresses[0], port);
-            system = await OwnSystemAsync(localAddress).WaitAsync(timeout, cancellation).ConfigureAwait(false);
+            var localAddress = FindLocalAddress(addresses[0], port);
+            system = await GetOrCreateSystemAsync(localAddress).WaitAsync(timeout, cancellation).ConfigureAwait(false);
         }
 
         // A node responds only under the host name that it is configured with, which is rarely "localhost". So try loopback IP addresses first.
@@ -88,8 +88,8 @@ public sealed class RemotingTransport : ITransport
         lock (_lock)
         {
             _isDisposed = true;
-            ownedSystems = [.. _own.Values];
-            _own.Clear();
+            ownedSystems = [.. _ownedSystems.Values];
+            _ownedSystems.Clear();
         }
 
         foreach (var startup in ownedSystems)
@@ -97,7 +97,7 @@ public sealed class RemotingTransport : ITransport
             try
             {
                 var system = await startup.ConfigureAwait(false);
-                await system.Terminate().WaitAsync(EndTimeout).ConfigureAwait(false);
+                await system.Terminate().WaitAsync(TerminationTimeout).ConfigureAwait(false);
             }
             catch (Exception e) when (e is IOException or TimeoutException)
             {
@@ -106,7 +106,7 @@ public sealed class RemotingTransport : ITransport
         }
     }
 
-    private static async Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancellation)
+    private static async Task<IPAddress[]> ResolveHostAsync(string host, CancellationToken cancellation)
     {
         try
         {
@@ -125,7 +125,7 @@ public sealed class RemotingTransport : ITransport
     }
 
     /// <summary>The local address from which this machine would reach the remote one. No packet is sent.</summary>
-    private static IPAddress LocalAddress(IPAddress remote, int port)
+    private static IPAddress FindLocalAddress(IPAddress remote, int port)
     {
         using var socket = new Socket(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
         try
@@ -143,22 +143,22 @@ public sealed class RemotingTransport : ITransport
     /// The actor system for a local address, because nodes connect back to the address that a system was created with. There is
     /// nearly always only one.
     /// </summary>
-    private Task<ActorSystem> OwnSystemAsync(IPAddress local)
+    private Task<ActorSystem> GetOrCreateSystemAsync(IPAddress local)
     {
         lock (_lock)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
-            if (!_own.TryGetValue(local, out var startup) || startup.IsFaulted)
+            if (!_ownedSystems.TryGetValue(local, out var startup) || startup.IsFaulted)
             {
-                startup = Task.Run(() => Create(local));
-                _own[local] = startup;
+                startup = Task.Run(() => CreateActorSystem(local));
+                _ownedSystems[local] = startup;
             }
 
             return startup;
         }
     }
 
-    private static ActorSystem Create(IPAddress local)
+    private static ActorSystem CreateActorSystem(IPAddress local)
     {
         try
         {

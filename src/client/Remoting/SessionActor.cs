@@ -17,8 +17,8 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
     private readonly SessionSettings _settings;
     private readonly IncomingCredit _credit;
     private readonly IReadOnlyList<Address> _candidates;
-    private readonly HashSet<Address> _failed = [];
-    private int _asked;
+    private readonly HashSet<Address> _failedAddresses = [];
+    private int _openAttempts;
     private TimeSpan _lastContact;
 
     public SessionActor(RemotingConnection connection, IReadOnlyList<Address> candidates, SessionSettings settings)
@@ -70,7 +70,7 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
 
     private void Opening()
     {
-        Receive<RetryOpen>(_ => Ask());
+        Receive<RetryOpen>(_ => RequestSession());
         Receive<SessionOpened>(opened =>
         {
             var session = Sender;
@@ -80,16 +80,16 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
             Timers.StartPeriodicTimer(CheckLiveness.Instance, CheckLiveness.Instance, _settings.SignOfLife);
             _lastContact = Now;
             Become(() => Open(session, requests));
-            _connection.Opened(requests);
+            _connection.OnSessionOpened(requests);
         });
-        Receive<SessionEnded>(ended => End(new IOException($"{Sender.Path.Address} accepts no session: {ended.Reason}.")));
+        Receive<SessionEnded>(ended => CloseConnection(new IOException($"{Sender.Path.Address} accepts no session: {ended.Reason}.")));
         // The node's actor system responds, but has no gateway actor.
         Receive<ActorIdentity>(identity => identity.Subject is null,
-            identity => Fail((Address)identity.MessageId, "it accepts no clients over Akka remoting now, or its version never does"));
-        Receive<AssociationErrorEvent>(error => Fail(error.RemoteAddress, error.Cause.InnerException?.Message ?? error.Cause.Message));
-        Receive<OpenTimedOut>(_ => End(new IOException(
+            identity => MarkAddressFailed((Address)identity.MessageId, "it accepts no clients over Akka remoting now, or its version never does"));
+        Receive<AssociationErrorEvent>(error => MarkAddressFailed(error.RemoteAddress, error.Cause.InnerException?.Message ?? error.Cause.Message));
+        Receive<OpenTimedOut>(_ => CloseConnection(new IOException(
             $"No node responds at {_candidates[0]} within {_settings.OpenTimeout.TotalSeconds} s. The name before the @ and the host must be those "
-                + $"of the node's own address (--cluster-listen), and the node must be able to reach this client at {OwnAddress()}.")));
+                + $"of the node's own address (--cluster-listen), and the node must be able to reach this client at {GetOwnAddress()}.")));
         Receive<Close>(_ => Context.Stop(Self));
         Receive<DisassociatedEvent>(_ => { });
         Receive<ISessionMessage>(_ => { });
@@ -104,17 +104,17 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
             requests.Taken(taken.Bytes);
         });
         Receive<SessionEnded>(
-            ended => Sender.Equals(session), ended => End(new IOException($"{session.Path.Address} has ended the session: {ended.Reason}.")));
+            ended => Sender.Equals(session), ended => CloseConnection(new IOException($"{session.Path.Address} has ended the session: {ended.Reason}.")));
         // A host name may resolve to several nodes. Keep the session that was opened first.
         Receive<SessionOpened>(_ => !Sender.Equals(session), _ => Sender.Tell(new SessionEnded("another node was faster"), Self));
         Receive<AssociationEvent>(
-            lost => lost is DisassociatedEvent or AssociationErrorEvent && lost.RemoteAddress == session.Path.Address, _ => End(Lost(session)));
+            lost => lost is DisassociatedEvent or AssociationErrorEvent && lost.RemoteAddress == session.Path.Address, _ => CloseConnection(CreateConnectionLostError(session)));
         Receive<CheckLiveness>(_ =>
         {
             session.Tell(new BytesTaken(_credit.TakenBytes), Self);
             if (Now - _lastContact > _settings.MaxSilence)
             {
-                EndBoth(session, $"{session.Path.Address} was silent for {_settings.MaxSilence.TotalSeconds} s");
+                EndSessionAndNotifyNode(session, $"{session.Path.Address} was silent for {_settings.MaxSilence.TotalSeconds} s");
             }
         });
         Receive<Close>(_ =>
@@ -132,17 +132,17 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
         var violation = _credit.WhyRefused(piece);
         if (violation is not null)
         {
-            EndBoth(session, violation);
+            EndSessionAndNotifyNode(session, violation);
             return;
         }
 
         try
         {
-            _connection.Arrived(piece.Body.Span);
+            _connection.OnBytesReceived(piece.Body.Span);
         }
         catch (InvalidDataException e)
         {
-            EndBoth(session, e.Message);
+            EndSessionAndNotifyNode(session, e.Message);
             return;
         }
 
@@ -153,46 +153,46 @@ internal sealed class SessionActor : ReceiveActor, IWithTimers
         }
     }
 
-    private static IOException Lost(IActorRef session) => new($"The connection to {session.Path.Address} is lost.");
+    private static IOException CreateConnectionLostError(IActorRef session) => new($"The connection to {session.Path.Address} is lost.");
 
-    private string OwnAddress() => ((ExtendedActorSystem)Context.System).Provider.DefaultAddress.ToString();
+    private string GetOwnAddress() => ((ExtendedActorSystem)Context.System).Provider.DefaultAddress.ToString();
 
     /// <summary>
     /// Tries one address at a time. The addresses may be different host names of one node, and a node keeps only one connection from each
     /// actor system: a connection to a second host name would make it close the other.
     /// </summary>
-    private void Ask()
+    private void RequestSession()
     {
-        List<Address> remaining = [.. _candidates.Where(candidate => !_failed.Contains(candidate))];
-        var round = _asked / AttemptsPerNode;
-        _asked++;
+        List<Address> remaining = [.. _candidates.Where(candidate => !_failedAddresses.Contains(candidate))];
+        var round = _openAttempts / AttemptsPerNode;
+        _openAttempts++;
         var address = remaining[round % remaining.Count];
         var gateway = Context.ActorSelection(new RootActorPath(address) / "user" / SessionSettings.GatewayName);
         gateway.Tell(new OpenSession(SessionSettings.MinVersion, SessionSettings.MaxVersion, _settings.Window), Self);
         gateway.Tell(new Identify(address), Self);
     }
 
-    private void Fail(Address address, string reason)
+    private void MarkAddressFailed(Address address, string reason)
     {
         if (!_candidates.Contains(address))
         {
             return;
         }
 
-        var isNewFailure = _failed.Add(address);
-        if (isNewFailure && _failed.Count == _candidates.Count)
+        var isNewFailure = _failedAddresses.Add(address);
+        if (isNewFailure && _failedAddresses.Count == _candidates.Count)
         {
-            End(new IOException($"{address} cannot be used: {reason.TrimEnd('.')}."));
+            CloseConnection(new IOException($"{address} cannot be used: {reason.TrimEnd('.')}."));
         }
     }
 
-    private void EndBoth(IActorRef session, string reason)
+    private void EndSessionAndNotifyNode(IActorRef session, string reason)
     {
         session.Tell(new SessionEnded(reason), Self);
-        End(new IOException($"The connection to {session.Path.Address} has ended: {reason}."));
+        CloseConnection(new IOException($"The connection to {session.Path.Address} has ended: {reason}."));
     }
 
-    private void End(Exception reason)
+    private void CloseConnection(Exception reason)
     {
         _connection.End(reason);
         Context.Stop(Self);

@@ -25,11 +25,11 @@ public sealed class SessionSerializer(ExtendedActorSystem system) : SerializerWi
         }
         """;
 
-    private const string Open = "o";
-    private const string Opened = "w";
-    private const string Ended = "e";
-    private const string Taken = "t";
-    private const string PieceOfFrames = "p";
+    private const string OpenSessionManifest = "o";
+    private const string SessionOpenedManifest = "w";
+    private const string SessionEndedManifest = "e";
+    private const string BytesTakenManifest = "t";
+    private const string PieceManifest = "p";
 
     /// <inheritdoc/>
     public override int Identifier => 53_003;
@@ -37,11 +37,11 @@ public sealed class SessionSerializer(ExtendedActorSystem system) : SerializerWi
     /// <inheritdoc/>
     public override string Manifest(object o) => o switch
     {
-        Piece => PieceOfFrames,
-        BytesTaken => Taken,
-        OpenSession => Open,
-        SessionOpened => Opened,
-        SessionEnded => Ended,
+        Piece => PieceManifest,
+        BytesTaken => BytesTakenManifest,
+        OpenSession => OpenSessionManifest,
+        SessionOpened => SessionOpenedManifest,
+        SessionEnded => SessionEndedManifest,
         _ => throw new ArgumentException($"{o.GetType()} does not travel between a client and a gateway."),
     };
 
@@ -85,11 +85,11 @@ public sealed class SessionSerializer(ExtendedActorSystem system) : SerializerWi
         var reader = new ProtocolReader(bytes);
         ISessionMessage? message = manifest switch
         {
-            PieceOfFrames => Piece.TryRead(bytes),
-            Taken => new BytesTaken(reader.ReadInt64()),
-            Open => new OpenSession(reader.ReadInt16(), reader.ReadInt16(), reader.ReadInt32()),
-            Opened => new SessionOpened(reader.ReadInt16(), reader.ReadInt32()),
-            Ended => new SessionEnded(reader.ReadString(compact: false)),
+            PieceManifest => Piece.TryRead(bytes),
+            BytesTakenManifest => new BytesTaken(reader.ReadInt64()),
+            OpenSessionManifest => new OpenSession(reader.ReadInt16(), reader.ReadInt16(), reader.ReadInt32()),
+            SessionOpenedManifest => new SessionOpened(reader.ReadInt16(), reader.ReadInt32()),
+            SessionEndedManifest => new SessionEnded(reader.ReadString(compact: false)),
             _ => new UnknownMessage(manifest),
         };
         if (reader.Failed || message is null)

@@ -11,28 +11,28 @@ internal static class ClusterSetup
     private const int MaxReplicas = 3;
 
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(20);
 
     /// <summary>Completes when every node sees all nodes as registered and unfenced.</summary>
     public static async Task WaitForAllAsync(IReadOnlyList<TestNode> nodes, CancellationToken cancellation)
     {
         foreach (var node in nodes)
         {
-            await WaitAsync(node, image => nodes.All(other => IsUnfenced(image, other.Id)), cancellation).ConfigureAwait(false);
+            await WaitForMetadataAsync(node, image => nodes.All(other => IsUnfenced(image, other.Id)), cancellation).ConfigureAwait(false);
         }
     }
 
     public static bool IsUnfenced(MetadataImage image, int node) => image.Brokers.TryGetValue(node, out var broker) && !broker.Fenced;
 
     /// <summary>Completes when a node is in the ISR of all its partitions. Partitions without a leader are ignored.</summary>
-    public static Task WaitUntilInSyncAsync(TestNode node, CancellationToken cancellation) => WaitAsync(
+    public static Task WaitUntilInSyncAsync(TestNode node, CancellationToken cancellation) => WaitForMetadataAsync(
         node,
         image => image.TopicsById.Values.SelectMany(topic => topic.Partitions)
             .All(partition => partition.Leader < 0 || !partition.Replicas.Contains(node.Id) || partition.Isr.Contains(node.Id)),
         cancellation);
 
     /// <summary>Completes when the metadata that a node knows is as wanted. The node may restart by itself meanwhile.</summary>
-    private static async Task WaitAsync(TestNode node, Predicate<MetadataImage> condition, CancellationToken cancellation)
+    private static async Task WaitForMetadataAsync(TestNode node, Predicate<MetadataImage> condition, CancellationToken cancellation)
     {
         while (true)
         {
@@ -68,7 +68,7 @@ internal static class ClusterSetup
             var request = new CreateTopicsRequest
             {
                 TimeoutMs = (int)RequestTimeout.TotalMilliseconds,
-                Topics = [.. missing.Select(topic => Describe(topic, nodes.Count))]
+                Topics = [.. missing.Select(topic => ToCreatableTopic(topic, nodes.Count))]
             };
             using var response = await connection.AskAsync<CreateTopicsResponse>(
                 ApiKey.CreateTopics, request, RequestTimeout, cancellation).ConfigureAwait(false);
@@ -87,12 +87,12 @@ internal static class ClusterSetup
             missing = [.. missing.Where(topic => retriable.Exists(result => result.Name == topic.Name))];
             if (missing.Count > 0)
             {
-                await Task.Delay(Pause, cancellation).ConfigureAwait(false);
+                await Task.Delay(RetryDelay, cancellation).ConfigureAwait(false);
             }
         }
     }
 
-    private static CreateTopicsRequest.CreatableTopic Describe(TestTopic topic, int nodes) => new()
+    private static CreateTopicsRequest.CreatableTopic ToCreatableTopic(TestTopic topic, int nodes) => new()
     {
         Name = topic.Name,
         NumPartitions = topic.Partitions,

@@ -29,9 +29,9 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     {
         _folder = new TestFolder();
         // A sole node needs no address that others know before it runs, and takes whatever port the system gives it.
-        int[] initialVoters = options.Nodes == 1 ? [0] : [.. Enumerable.Range(0, options.Nodes).Select(_ => FreePorts.Pair())];
+        int[] initialVoters = options.Nodes == 1 ? [0] : [.. Enumerable.Range(0, options.Nodes).Select(_ => FreePorts.FindPair())];
         _nodes = [.. initialVoters.Select((port, index) => new TestNode(
-            index + 1, Path.Combine(_folder.Path, $"node-{index + 1}"), port, initialVoters, options, Clock, id => NodeOf(id).Link))];
+            index + 1, Path.Combine(_folder.Path, $"node-{index + 1}"), port, initialVoters, options, Clock, id => GetNode(id).Link))];
         _client = new Lazy<MilenaClient>(() => CreateClient());
     }
 
@@ -46,11 +46,11 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     /// Where clients and serializers find the schema registry: the URL of each node, separated by commas, as Confluent's clients take them.
     /// </summary>
     /// <exception cref="InvalidOperationException">The broker was started without <see cref="TestBrokerOptions.SchemaRegistry"/>.</exception>
-    public string SchemaRegistryUrl => string.Join(',', _nodes.Select(node => UrlOf(node.RegistryPort, nameof(TestBrokerOptions.SchemaRegistry))));
+    public string SchemaRegistryUrl => string.Join(',', _nodes.Select(node => GetServiceUrl(node.RegistryPort, nameof(TestBrokerOptions.SchemaRegistry))));
 
     /// <summary>The URL of the REST proxy, on the first node that runs.</summary>
     /// <exception cref="InvalidOperationException">The broker was started without <see cref="TestBrokerOptions.Rest"/>.</exception>
-    public string RestUrl => UrlOf((_nodes.Find(node => node.Running is not null) ?? _nodes[0]).RestPort, nameof(TestBrokerOptions.Rest));
+    public string RestUrl => GetServiceUrl((_nodes.Find(node => node.Running is not null) ?? _nodes[0]).RestPort, nameof(TestBrokerOptions.Rest));
 
     /// <summary>A client that talks to the nodes without sockets. It is disposed with the broker.</summary>
     public MilenaClient Client => _client.Value;
@@ -130,13 +130,13 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     /// <param name="node">Its id, 1 or more.</param>
     /// <exception cref="ArgumentOutOfRangeException">There is no such node.</exception>
     /// <remarks>Does nothing if the node is not running.</remarks>
-    public Task KillAsync(int node = 1) => NodeOf(node).KillAsync();
+    public Task KillAsync(int node = 1) => GetNode(node).KillAsync();
 
     /// <summary>Stops a node gracefully: its leaderships move to other nodes, and its logs are closed.</summary>
     /// <param name="node">Its id, 1 or more.</param>
     /// <exception cref="ArgumentOutOfRangeException">There is no such node.</exception>
     /// <remarks>Does nothing if the node is not running.</remarks>
-    public Task StopAsync(int node = 1) => NodeOf(node).StopAsync();
+    public Task StopAsync(int node = 1) => GetNode(node).StopAsync();
 
     /// <summary>
     /// Starts a node that was stopped or killed, at its old address and with its data. Completes when its replicas are in sync, so that
@@ -148,19 +148,19 @@ public sealed class MilenaTestBroker : IAsyncDisposable
     /// <exception cref="ArgumentOutOfRangeException">There is no such node.</exception>
     public async Task RestartAsync(int node = 1, CancellationToken cancellation = default)
     {
-        await NodeOf(node).StartAsync(cancellation).ConfigureAwait(false);
-        await ClusterSetup.WaitUntilInSyncAsync(NodeOf(node), cancellation).ConfigureAwait(false);
+        await GetNode(node).StartAsync(cancellation).ConfigureAwait(false);
+        await ClusterSetup.WaitUntilInSyncAsync(GetNode(node), cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Cuts a node off from all others, as a broken network would. Clients still reach it.</summary>
     /// <param name="node">Its id, 1 or more.</param>
     /// <exception cref="ArgumentOutOfRangeException">There is no such node.</exception>
-    public void CutOff(int node) => NodeOf(node).Link.CutOff();
+    public void CutOff(int node) => GetNode(node).Link.CutOff();
 
     /// <summary>Ends <see cref="CutOff"/>. If the other nodes have removed the node meanwhile, it restarts by itself and joins again.</summary>
     /// <param name="node">Its id, 1 or more.</param>
     /// <exception cref="ArgumentOutOfRangeException">There is no such node.</exception>
-    public void Heal(int node) => NodeOf(node).Link.Heal();
+    public void Heal(int node) => GetNode(node).Link.Heal();
 
     /// <summary>Ends the client and all nodes, and deletes their folder.</summary>
     public async ValueTask DisposeAsync()
@@ -185,13 +185,13 @@ public sealed class MilenaTestBroker : IAsyncDisposable
 
     internal IReadOnlyList<TestNode> TestNodes => _nodes;
 
-    internal InProcessTransport CreateTransport() => new(Find);
+    internal InProcessTransport CreateTransport() => new(FindListener);
 
     /// <summary>The node's actor system, for tests that check that it terminates.</summary>
-    internal object? SystemOf(int node) => NodeOf(node).Running?.System;
+    internal object? SystemOf(int node) => GetNode(node).Running?.System;
 
     /// <summary>What a node knows of its cluster; null while it does not run. A Kafka client would not say which node it has asked.</summary>
-    internal MetadataImage? MetadataOf(int node) => NodeOf(node).Running?.Metadata.Current;
+    internal MetadataImage? MetadataOf(int node) => GetNode(node).Running?.Metadata.Current;
 
     private bool SeesHealthyCluster(TestNode node)
     {
@@ -209,7 +209,7 @@ public sealed class MilenaTestBroker : IAsyncDisposable
         return partitions.All(partition => partition.Isr.Length == partition.Replicas.Length);
     }
 
-    private static string UrlOf(int port, string option)
+    private static string GetServiceUrl(int port, string option)
     {
         if (port <= 0)
         {
@@ -219,7 +219,7 @@ public sealed class MilenaTestBroker : IAsyncDisposable
         return $"http://127.0.0.1:{port}";
     }
 
-    private TestNode NodeOf(int id)
+    private TestNode GetNode(int id)
     {
         if (id < 1 || id > _nodes.Count)
         {
@@ -229,5 +229,5 @@ public sealed class MilenaTestBroker : IAsyncDisposable
         return _nodes[id - 1];
     }
 
-    private InProcessListener? Find(string host, int port) => _nodes.Find(node => node.Port == port)?.InProcess;
+    private InProcessListener? FindListener(string host, int port) => _nodes.Find(node => node.Port == port)?.InProcess;
 }

@@ -40,7 +40,7 @@ public sealed class TestClock : TimeProvider
 
         foreach (var timer in timers)
         {
-            timer.Moved();
+            timer.OnClockAdvanced();
         }
     }
 
@@ -75,7 +75,7 @@ public sealed class TestClock : TimeProvider
             _timer = System.CreateTimer(
                 _ =>
                 {
-                    if (TryTake())
+                    if (TryClaimTick())
                     {
                         callback(state);
                     }
@@ -91,15 +91,15 @@ public sealed class TestClock : TimeProvider
             {
                 _period = period;
                 long? dueAt = dueTime == Timeout.InfiniteTimeSpan ? null : _clock.GetTimestamp() + dueTime.Ticks;
-                return Set(dueAt);
+                return Reschedule(dueAt);
             }
         }
 
-        public void Moved()
+        public void OnClockAdvanced()
         {
             lock (_lock)
             {
-                Set(_dueAt);
+                Reschedule(_dueAt);
             }
         }
 
@@ -107,7 +107,7 @@ public sealed class TestClock : TimeProvider
         {
             lock (_lock)
             {
-                Set(null);
+                Reschedule(null);
                 _timer.Dispose();
             }
         }
@@ -119,24 +119,24 @@ public sealed class TestClock : TimeProvider
         }
 
         /// <returns>Whether the timer is due. It may have been changed while the machine's timer fired.</returns>
-        private bool TryTake()
+        private bool TryClaimTick()
         {
             lock (_lock)
             {
                 if (_dueAt is not { } dueAt || dueAt > _clock.GetTimestamp())
                 {
-                    Set(_dueAt);
+                    Reschedule(_dueAt);
                     return false;
                 }
 
                 long? nextDueAt = _period > TimeSpan.Zero ? _clock.GetTimestamp() + _period.Ticks : null;
-                Set(nextDueAt);
+                Reschedule(nextDueAt);
                 return true;
             }
         }
 
         /// <returns>False once it is disposed.</returns>
-        private bool Set(long? dueAt)
+        private bool Reschedule(long? dueAt)
         {
             _dueAt = dueAt;
             lock (_clock._lock)

@@ -6,22 +6,22 @@ internal sealed class TestFolder : IDisposable
     private const string LockSuffix = ".lock";
 
     private static readonly string Parent = System.IO.Path.Combine(System.IO.Path.GetTempPath(), "milena-testing");
-    private static readonly Lock Deleting = new();
-    private static readonly HashSet<TestFolder> Held = [];
-    private static readonly Lazy<bool> Tidied = new(Begin);
+    private static readonly Lock FoldersLock = new();
+    private static readonly HashSet<TestFolder> OpenFolders = [];
+    private static readonly Lazy<bool> Initialization = new(InitializeCleanup);
 
     /// <summary>Held open while the folder is in use. The operating system releases it even if the process is killed.</summary>
-    private readonly FileStream _lock;
+    private readonly FileStream _lockFile;
 
     public TestFolder()
     {
-        _ = Tidied.Value;
+        _ = Initialization.Value;
         Path = System.IO.Path.Combine(Parent, Guid.NewGuid().ToString("N"));
-        _lock = Take(Path + LockSuffix, FileMode.CreateNew);
+        _lockFile = OpenLockFile(Path + LockSuffix, FileMode.CreateNew);
         Directory.CreateDirectory(Path);
-        lock (Deleting)
+        lock (FoldersLock)
         {
-            Held.Add(this);
+            OpenFolders.Add(this);
         }
     }
 
@@ -29,25 +29,25 @@ internal sealed class TestFolder : IDisposable
 
     public void Dispose()
     {
-        lock (Deleting)
+        lock (FoldersLock)
         {
-            if (Held.Remove(this))
+            if (OpenFolders.Remove(this))
             {
-                Delete(Path);
-                _lock.Dispose();
+                DeleteWithRetries(Path);
+                _lockFile.Dispose();
             }
         }
     }
 
     /// <summary>Deletes the folders of processes that ended without doing so.</summary>
-    internal static void Tidy()
+    internal static void DeleteAbandonedFolders()
     {
         foreach (var file in Directory.GetFiles(Parent, "*" + LockSuffix))
         {
             try
             {
-                using var abandoned = Take(file, FileMode.Open);
-                Delete(file[..^LockSuffix.Length]);
+                using var abandoned = OpenLockFile(file, FileMode.Open);
+                DeleteWithRetries(file[..^LockSuffix.Length]);
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
@@ -56,13 +56,13 @@ internal sealed class TestFolder : IDisposable
         }
     }
 
-    private static bool Begin()
+    private static bool InitializeCleanup()
     {
         Directory.CreateDirectory(Parent);
-        Tidy();
+        DeleteAbandonedFolders();
         AppDomain.CurrentDomain.ProcessExit += (_, _) =>
         {
-            foreach (var folder in Held.ToList())
+            foreach (var folder in OpenFolders.ToList())
             {
                 folder.Dispose();
             }
@@ -70,10 +70,10 @@ internal sealed class TestFolder : IDisposable
         return true;
     }
 
-    private static FileStream Take(string path, FileMode mode) =>
+    private static FileStream OpenLockFile(string path, FileMode mode) =>
         new(path, mode, FileAccess.ReadWrite, FileShare.None, bufferSize: 1, FileOptions.DeleteOnClose);
 
-    private static void Delete(string path)
+    private static void DeleteWithRetries(string path)
     {
         const int attempts = 3;
         for (var attempt = 1; Directory.Exists(path); attempt++)

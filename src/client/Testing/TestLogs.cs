@@ -31,7 +31,7 @@ internal sealed class TestLogs(Action<string> write, LogLevel least, int node) :
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
 
-        public bool IsEnabled(LogLevel logLevel) => logLevel >= logs.Least && logLevel != LogLevel.None;
+        public bool IsEnabled(LogLevel logLevel) => logLevel >= logs.MinLevel && logLevel != LogLevel.None;
 
         public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {
@@ -44,7 +44,7 @@ internal sealed class TestLogs(Action<string> write, LogLevel least, int node) :
         }
     }
 
-    private LogLevel Least { get; } = least;
+    private LogLevel MinLevel { get; } = least;
 
     private int Node { get; } = node;
 }

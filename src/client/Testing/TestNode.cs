@@ -19,7 +19,7 @@ internal sealed class TestNode(
 {
     private static readonly string[] Defaults = ["group.initial.rebalance.delay.ms=0", "offsets.topic.num.partitions=1", $"{NodeKeys.DiskReserve}=0"];
 
-    private readonly SemaphoreSlim _changing = new(1, 1);
+    private readonly SemaphoreSlim _stateLock = new(1, 1);
     private readonly ILoggerFactory _logs = options.Log is { } write ? new TestLogs(write, options.LogLevel, id) : NullLoggerFactory.Instance;
     private readonly string _linkName = Guid.NewGuid().ToString("N");
     private readonly ChangeSignal _startedOrEnded = new();
@@ -52,7 +52,7 @@ internal sealed class TestNode(
 
     /// <exception cref="InvalidOperationException">The node is already running.</exception>
     /// <exception cref="StartupException">A port is taken, or a setting is wrong.</exception>
-    public Task StartAsync(CancellationToken cancellation) => ChangeAsync(async () =>
+    public Task StartAsync(CancellationToken cancellation) => ChangeStateAsync(async () =>
     {
         if (_node is not null)
         {
@@ -60,7 +60,7 @@ internal sealed class TestNode(
         }
 
         _endReason = null;
-        await StartOverAsync(cancellation).ConfigureAwait(false);
+        await StartUntilRunningAsync(cancellation).ConfigureAwait(false);
     });
 
     /// <summary>Stops the node gracefully. Does nothing if it is not running.</summary>
@@ -83,7 +83,7 @@ internal sealed class TestNode(
         _ports.Dispose();
     }
 
-    private Task EndAsync(Func<MilenaNode, Task> end) => ChangeAsync(async () =>
+    private Task EndAsync(Func<MilenaNode, Task> end) => ChangeStateAsync(async () =>
     {
         if (_node is { } node)
         {
@@ -92,12 +92,12 @@ internal sealed class TestNode(
         }
     });
 
-    private async Task StartOverAsync(CancellationToken cancellation)
+    private async Task StartUntilRunningAsync(CancellationToken cancellation)
     {
         var links = new NodeLinks(transport => new QuorumLink(transport, Link), connector => new LeaderLink(connector, Id, linkOf));
         while (true)
         {
-            var node = await MilenaNode.StartAsync(Configuration(), _logs, TimeProvider.System, clock, links, cancellation).ConfigureAwait(false);
+            var node = await MilenaNode.StartAsync(CreateConfiguration(), _logs, TimeProvider.System, clock, links, cancellation).ConfigureAwait(false);
             if (node.Ended.IsCompleted)
             {
                 var end = await node.Ended.ConfigureAwait(false);
@@ -113,16 +113,16 @@ internal sealed class TestNode(
                 RegistryPort = node.AddressOf(RegistryModule.Port)?.Port ?? 0;
                 RestPort = node.AddressOf(RestModule.Port)?.Port ?? 0;
                 _node = node;
-                _ = WatchAsync(node);
+                _ = WatchForExitAsync(node);
                 return;
             }
         }
     }
 
-    private async Task WatchAsync(MilenaNode node)
+    private async Task WatchForExitAsync(MilenaNode node)
     {
         var end = await node.Ended.ConfigureAwait(false);
-        await ChangeAsync(async () =>
+        await ChangeStateAsync(async () =>
         {
             if (_node == node)
             {
@@ -142,7 +142,7 @@ internal sealed class TestNode(
     {
         try
         {
-            await StartOverAsync(CancellationToken.None).ConfigureAwait(false);
+            await StartUntilRunningAsync(CancellationToken.None).ConfigureAwait(false);
         }
         catch (Exception e)
         {
@@ -150,25 +150,25 @@ internal sealed class TestNode(
         }
     }
 
-    private async Task ChangeAsync(Func<Task> change)
+    private async Task ChangeStateAsync(Func<Task> change)
     {
-        await _changing.WaitAsync().ConfigureAwait(false);
+        await _stateLock.WaitAsync().ConfigureAwait(false);
         try
         {
             await change().ConfigureAwait(false);
         }
         finally
         {
-            _changing.Release();
+            _stateLock.Release();
             _startedOrEnded.Notify();
         }
     }
 
-    private NodeConfiguration Configuration()
+    private NodeConfiguration CreateConfiguration()
     {
-        var clientAddress = AddressOf(Port);
-        var registryAddress = options.SchemaRegistry ? AddressOf(RegistryPort) : ServiceAddress.None;
-        var restAddress = options.Rest ? AddressOf(RestPort) : ServiceAddress.None;
+        var clientAddress = GetOrReserveAddress(Port);
+        var registryAddress = options.SchemaRegistry ? GetOrReserveAddress(RegistryPort) : ServiceAddress.None;
+        var restAddress = options.Rest ? GetOrReserveAddress(RestPort) : ServiceAddress.None;
         List<string> arguments =
         [
             "start",
@@ -198,5 +198,5 @@ internal sealed class TestNode(
     }
 
     /// <param name="port">0 for any that is free.</param>
-    private string AddressOf(int port) => $"127.0.0.1:{(port > 0 ? port : _ports.Reserve())}";
+    private string GetOrReserveAddress(int port) => $"127.0.0.1:{(port > 0 ? port : _ports.Reserve())}";
 }

@@ -24,50 +24,50 @@ internal sealed class EnumerableSource<T> : GraphStage<SourceShape<T>>
         private readonly CancellationTokenSource _stopping = new();
         private readonly Outlet<T> _outlet;
         private readonly IAsyncEnumerator<T> _elements;
-        private readonly Action<Task<bool>> _onMoved;
-        private Task _moving = Task.CompletedTask;
-        private Task<bool>? _ready;
+        private readonly Action<Task<bool>> _onReadCompleted;
+        private Task _currentRead = Task.CompletedTask;
+        private Task<bool>? _completedRead;
 
         public Logic(EnumerableSource<T> stage)
             : base(stage.Shape)
         {
             _outlet = stage.Shape.Outlet;
             _elements = stage._read(_stopping.Token).GetAsyncEnumerator(_stopping.Token);
-            _onMoved = GetAsyncCallback<Task<bool>>(OnMoved);
+            _onReadCompleted = GetAsyncCallback<Task<bool>>(OnReadCompleted);
             SetHandler(_outlet, this);
         }
 
-        public override void PreStart() => Move();
+        public override void PreStart() => StartNextRead();
 
         public override void OnPull()
         {
-            if (_ready is { } read)
+            if (_completedRead is { } read)
             {
-                _ready = null;
+                _completedRead = null;
                 // An error waits for demand, so that it does not overtake the processing of the last element. Here it fails the stage.
                 read.GetAwaiter().GetResult();
                 Push(_outlet, _elements.Current);
-                Move();
+                StartNextRead();
             }
         }
 
         public override void PostStop() => _ = CloseAsync();
 
-        private void Move()
+        private void StartNextRead()
         {
             var read = _elements.MoveNextAsync().AsTask();
-            _moving = read;
+            _currentRead = read;
             if (read.IsCompleted)
             {
-                OnMoved(read);
+                OnReadCompleted(read);
             }
             else
             {
-                _ = read.ContinueWith(_onMoved, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+                _ = read.ContinueWith(_onReadCompleted, CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
             }
         }
 
-        private void OnMoved(Task<bool> read)
+        private void OnReadCompleted(Task<bool> read)
         {
             if (read is { IsCompletedSuccessfully: true, Result: false })
             {
@@ -75,7 +75,7 @@ internal sealed class EnumerableSource<T> : GraphStage<SourceShape<T>>
                 return;
             }
 
-            _ready = read;
+            _completedRead = read;
             if (IsAvailable(_outlet))
             {
                 OnPull();
@@ -86,7 +86,7 @@ internal sealed class EnumerableSource<T> : GraphStage<SourceShape<T>>
         {
             await _stopping.CancelAsync().ConfigureAwait(false);
             // The read's error has failed the stage already, or concerns an element that is no longer wanted.
-            await _moving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await _currentRead.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await _elements.DisposeAsync().ConfigureAwait(false);
             _stopping.Dispose();
         }

@@ -9,7 +9,7 @@ namespace Milena.Akka.Persistence.Query;
 /// <summary>Reads the events of all persistence ids from an offset on, with a consumer of its own and no group.</summary>
 internal static class TopicScan
 {
-    private static readonly ConsumerOptions Reading = new() { ReadCommitted = true, OffsetReset = OffsetReset.None, MaxWaitingBytes = 8 << 20 };
+    private static readonly ConsumerOptions ScanOptions = new() { ReadCommitted = true, OffsetReset = OffsetReset.None, MaxWaitingBytes = 8 << 20 };
 
     /// <param name="isLive">False to end after the events that exist.</param>
     /// <returns>The events that match, each with the offsets before and after it.</returns>
@@ -18,9 +18,9 @@ internal static class TopicScan
     {
         var count = await topics.OpenAsync(cancellation).ConfigureAwait(false);
         TopicPartition[] partitions = [.. Enumerable.Range(0, count).Select(index => new TopicPartition(topics.Events, index))];
-        var consumer = topics.Client.CreateConsumer<string, byte[]>(group: null, Reading);
+        var consumer = topics.Client.CreateConsumer<string, byte[]>(group: null, ScanOptions);
         await using var disposal = ((IAsyncDisposable)consumer).ConfigureAwait(false);
-        var nextOffsets = await StartAsync(consumer, partitions, offset, cancellation).ConfigureAwait(false);
+        var nextOffsets = await ResolveStartOffsetsAsync(consumer, partitions, offset, cancellation).ConfigureAwait(false);
         var endOffsets = await consumer.EndOffsetsAsync(partitions, cancellation).ConfigureAwait(false);
         if (partitions.Any(partition => nextOffsets[partition.Partition] > endOffsets[partition]))
         {
@@ -56,7 +56,7 @@ internal static class TopicScan
         }
     }
 
-    private static async Task<long[]> StartAsync(
+    private static async Task<long[]> ResolveStartOffsetsAsync(
         Consumer<string, byte[]> consumer, TopicPartition[] partitions, Offset? offset, CancellationToken cancellation)
     {
         switch (offset)

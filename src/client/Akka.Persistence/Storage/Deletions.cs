@@ -24,7 +24,7 @@ internal sealed class Deletions(Topics topics)
             try
             {
                 var text = sequenceNr.ToString(CultureInfo.InvariantCulture);
-                await topics.Keys.AppendAsync(topics.State, KeyOf(persistenceId), mark.Version, text, cancellation).ConfigureAwait(false);
+                await topics.Keys.AppendAsync(topics.State, GetMarkKey(persistenceId), mark.Version, text, cancellation).ConfigureAwait(false);
                 return;
             }
             catch (VersionConflictException)
@@ -34,11 +34,11 @@ internal sealed class Deletions(Topics topics)
         }
     }
 
-    private static string KeyOf(string persistenceId) => $"deleted/{persistenceId}";
+    private static string GetMarkKey(string persistenceId) => $"deleted/{persistenceId}";
 
     private async Task<(long SequenceNr, long Version)> ReadMarkAsync(string persistenceId, CancellationToken cancellation)
     {
-        var page = await topics.Keys.ReadLatestAsync<string, string>(topics.State, KeyOf(persistenceId), cancellation: cancellation)
+        var page = await topics.Keys.ReadLatestAsync<string, string>(topics.State, GetMarkKey(persistenceId), cancellation: cancellation)
             .ConfigureAwait(false);
         if (page.Records is not [var last])
         {

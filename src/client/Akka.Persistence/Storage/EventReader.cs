@@ -21,7 +21,7 @@ internal sealed class EventReader(Topics topics, Deletions deletions)
             yield break;
         }
 
-        var version = await FindAsync(persistenceId, from, cancellation).ConfigureAwait(false);
+        var version = await FindStartVersionAsync(persistenceId, from, cancellation).ConfigureAwait(false);
         var hasBegun = false;
         while (true)
         {
@@ -72,7 +72,7 @@ internal sealed class EventReader(Topics topics, Deletions deletions)
 
     /// <summary>A binary search over versions, in which each step reads one event. Sequence numbers rise with versions.</summary>
     /// <returns>The version from which a read gives the events from <paramref name="sequenceNr"/> on.</returns>
-    private async Task<long> FindAsync(string persistenceId, long sequenceNr, CancellationToken cancellation)
+    private async Task<long> FindStartVersionAsync(string persistenceId, long sequenceNr, CancellationToken cancellation)
     {
         if (sequenceNr <= 1)
         {

@@ -53,14 +53,14 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
     /// <returns>For each write, why it was rejected; null if it is stored.</returns>
     /// <exception cref="FencedException">Another incarnation has written.</exception>
     public Task<Exception?[]> WriteAsync(Incarnation actor, IReadOnlyList<AtomicWrite> writes, CancellationToken cancellation) =>
-        _queue.RunAsync(actor.PersistenceId, () => WriteInTurnAsync(actor, writes, cancellation));
+        _queue.RunAsync(actor.PersistenceId, () => SerializeAndAppendAsync(actor, writes, cancellation));
 
-    private static IEnumerable<IPersistentRepresentation> EventsOf(AtomicWrite write) => (IEnumerable<IPersistentRepresentation>)write.Payload;
+    private static IEnumerable<IPersistentRepresentation> GetEvents(AtomicWrite write) => (IEnumerable<IPersistentRepresentation>)write.Payload;
 
-    private static long SizeOf(KeyRecord<byte[]> record, string persistenceId) =>
+    private static long EstimateRecordSize(KeyRecord<byte[]> record, string persistenceId) =>
         persistenceId.Length + record.Value!.LongLength + record.Headers!.Sum(header => header.Key.Length + (header.Value?.Length ?? 0));
 
-    private async Task<Exception?[]> WriteInTurnAsync(Incarnation actor, IReadOnlyList<AtomicWrite> writes, CancellationToken cancellation)
+    private async Task<Exception?[]> SerializeAndAppendAsync(Incarnation actor, IReadOnlyList<AtomicWrite> writes, CancellationToken cancellation)
     {
         var persistenceId = actor.PersistenceId;
         if (writes[0].LowestSequenceNr > actor.NextSequenceNr)
@@ -83,7 +83,7 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
                 continue;
             }
 
-            var bytes = records.Sum(record => SizeOf(record, persistenceId));
+            var bytes = records.Sum(record => EstimateRecordSize(record, persistenceId));
             if (append.Bytes + bytes > MaxSharedBytes || append.Records.Count + records.Count > MaxSharedRecords)
             {
                 await AppendAsync(persistenceId, append, cancellation).ConfigureAwait(false);
@@ -102,10 +102,10 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
     /// <returns>Why the write is rejected; null if <paramref name="records"/> has got all its events.</returns>
     private async ValueTask<Exception?> SerializeAsync(AtomicWrite write, List<KeyRecord<byte[]>> records, CancellationToken cancellation)
     {
-        foreach (var persistent in EventsOf(write))
+        foreach (var persistent in GetEvents(write))
         {
             // An error here is no fault of the event, so it fails the write. After a rejection, the actor would go on without the event.
-            await payloads.PrepareAsync(StoredEvent.PayloadOf(persistent), topics.Events, cancellation).ConfigureAwait(false);
+            await payloads.PrepareAsync(StoredEvent.GetPayload(persistent), topics.Events, cancellation).ConfigureAwait(false);
             try
             {
                 records.Add(StoredEvent.Serialize(persistent, topics.Events, payloads));
@@ -145,7 +145,7 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
         {
             var version = await topics.Keys.AppendRecordsAsync(topics.Events, persistenceId, head.Version, records, cancellation: cancellation)
                 .ConfigureAwait(false);
-            Remember(persistenceId, new Head(append.LastSequenceNr, version));
+            CacheHead(persistenceId, new Head(append.LastSequenceNr, version));
         }
         catch (VersionConflictException e)
         {
@@ -163,11 +163,11 @@ internal sealed class EventWriter(Topics topics, Payloads payloads, Deletions de
             [var last] => new Head(new StoredEvent(last).SequenceNr, page.Version),
             _ => new Head(0, KeyVersion.None),
         };
-        Remember(persistenceId, head);
+        CacheHead(persistenceId, head);
         return head;
     }
 
-    private void Remember(string persistenceId, Head head)
+    private void CacheHead(string persistenceId, Head head)
     {
         if (!_heads.ContainsKey(persistenceId))
         {

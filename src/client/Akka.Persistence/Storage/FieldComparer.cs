@@ -16,7 +16,7 @@ internal static class FieldComparer
     {
         NumberHandling = JsonNumberHandling.AllowNamedFloatingPointLiterals,
         ReferenceHandler = ReferenceHandler.IgnoreCycles,
-        Converters = { new AsText<string>(text => text), new AsText<char>(char.ToString), new AsText<object>(ClassOf) },
+        Converters = { new AsText<string>(text => text), new AsText<char>(char.ToString), new AsText<object>(GetClassName) },
         TypeInfoResolver = new DefaultJsonTypeInfoResolver().WithAddedModifier(UseFields).WithAddedModifier(RejectMembersOfCollections),
     };
 
@@ -31,21 +31,21 @@ internal static class FieldComparer
             return null;
         }
 
-        return PathOfDifference(JsonNode.Parse(left), JsonNode.Parse(right), "$");
+        return FindDifferingPath(JsonNode.Parse(left), JsonNode.Parse(right), "$");
     }
 
-    private static string? PathOfDifference(JsonNode? left, JsonNode? right, string path) => (left, right) switch
+    private static string? FindDifferingPath(JsonNode? left, JsonNode? right, string path) => (left, right) switch
     {
         (JsonObject members, JsonObject others) when members.Count == others.Count =>
-            members.Select(member => PathOfDifference(member.Value, others[member.Key], $"{path}/{member.Key}")).FirstOrDefault(IsFound),
+            members.Select(member => FindDifferingPath(member.Value, others[member.Key], $"{path}/{member.Key}")).FirstOrDefault(IsFound),
         (JsonArray items, JsonArray others) when items.Count == others.Count =>
-            items.Select((item, index) => PathOfDifference(item, others[index], $"{path}/{index}")).FirstOrDefault(IsFound),
+            items.Select((item, index) => FindDifferingPath(item, others[index], $"{path}/{index}")).FirstOrDefault(IsFound),
         _ => JsonNode.DeepEquals(left, right) ? null : path,
     };
 
     private static bool IsFound(string? path) => path is not null;
 
-    private static string ClassOf(object value) => value.GetType().ToString();
+    private static string GetClassName(object value) => value.GetType().ToString();
 
     private static void UseFields(JsonTypeInfo type)
     {
@@ -57,8 +57,8 @@ internal static class FieldComparer
         type.OnSerializing = null;
         type.OnSerialized = null;
         type.Properties.Clear();
-        AddProperty("class", typeof(string), ClassOf);
-        foreach (var (field, member) in FieldsOf(type.Type))
+        AddProperty("class", typeof(string), GetClassName);
+        foreach (var (field, member) in GetComparedFields(type.Type))
         {
             AddProperty($"{member.DeclaringType!.Name}.{member.Name}", field.FieldType, field.GetValue);
         }
@@ -79,7 +79,7 @@ internal static class FieldComparer
             return;
         }
 
-        var lost = FieldsOf(type.Type).Select(found => found.Member).FirstOrDefault(IsPublicApplicationMember);
+        var lost = GetComparedFields(type.Type).Select(found => found.Member).FirstOrDefault(IsPublicApplicationMember);
         if (lost is not null)
         {
             throw new JsonException($"A {type.Type.Name} is stored as its items, without {lost.Name}. Move that member, or mark it [JsonIgnore].");
@@ -93,7 +93,7 @@ internal static class FieldComparer
     }
 
     /// <returns>Each field with its automatic property, or else with itself. Members that are ignored or have a converter are left out.</returns>
-    private static IEnumerable<(FieldInfo Field, MemberInfo Member)> FieldsOf(Type type)
+    private static IEnumerable<(FieldInfo Field, MemberInfo Member)> GetComparedFields(Type type)
     {
         for (var owner = type; owner is not null; owner = owner.BaseType)
         {
@@ -116,11 +116,11 @@ internal static class FieldComparer
         public override T Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
             throw new NotSupportedException("Fields are only written.");
 
-        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) => writer.WriteStringValue(BytesOf(value));
+        public override void Write(Utf8JsonWriter writer, T value, JsonSerializerOptions options) => writer.WriteStringValue(EncodeText(value));
 
         public override void WriteAsPropertyName(Utf8JsonWriter writer, T value, JsonSerializerOptions options) =>
-            writer.WritePropertyName(BytesOf(value));
+            writer.WritePropertyName(EncodeText(value));
 
-        private byte[] BytesOf(T value) => Headers.StrictUtf8.GetBytes(textOf(value));
+        private byte[] EncodeText(T value) => Headers.StrictUtf8.GetBytes(textOf(value));
     }
 }

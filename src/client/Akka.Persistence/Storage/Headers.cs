@@ -29,10 +29,10 @@ internal static class Headers
 
     public static KeyValuePair<string, byte[]?> Of(string name, long value) => Of(name, value.ToString(CultureInfo.InvariantCulture));
 
-    public static string? Text(this IReadOnlyList<KeyValuePair<string, byte[]?>> headers, string name) =>
+    public static string? GetText(this IReadOnlyList<KeyValuePair<string, byte[]?>> headers, string name) =>
         headers.LastOrDefault(header => header.Key == name).Value is { } value ? Encoding.UTF8.GetString(value) : null;
 
     /// <returns>Null if the header is missing or no number.</returns>
-    public static long? Number(this IReadOnlyList<KeyValuePair<string, byte[]?>> headers, string name) =>
-        long.TryParse(headers.Text(name), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number : null;
+    public static long? GetNumber(this IReadOnlyList<KeyValuePair<string, byte[]?>> headers, string name) =>
+        long.TryParse(headers.GetText(name), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) ? number : null;
 }

@@ -30,7 +30,7 @@ internal sealed class Incarnations
     private readonly ConditionalWeakTable<IActorRef, Incarnation> _byActor = [];
 
     /// <returns>A blank one if the actor is unknown, or asks about another persistence id than its own.</returns>
-    public Incarnation Of(IActorRef? actor, string persistenceId)
+    public Incarnation GetOrCreate(IActorRef? actor, string persistenceId)
     {
         if (actor is null)
         {

@@ -6,7 +6,7 @@ internal sealed class KeyQueue
     private readonly Lock _lock = new();
 
     /// <summary>Has only the ids with a call in progress.</summary>
-    private readonly Dictionary<string, Task> _last = [];
+    private readonly Dictionary<string, Task> _lastCallById = [];
 
     public async Task<T> RunAsync<T>(string persistenceId, Func<Task<T>> call)
     {
@@ -14,8 +14,8 @@ internal sealed class KeyQueue
         Task previous;
         lock (_lock)
         {
-            previous = _last.GetValueOrDefault(persistenceId, Task.CompletedTask);
-            _last[persistenceId] = done.Task;
+            previous = _lastCallById.GetValueOrDefault(persistenceId, Task.CompletedTask);
+            _lastCallById[persistenceId] = done.Task;
         }
 
         try
@@ -28,9 +28,9 @@ internal sealed class KeyQueue
         {
             lock (_lock)
             {
-                if (_last[persistenceId] == done.Task)
+                if (_lastCallById[persistenceId] == done.Task)
                 {
-                    _last.Remove(persistenceId);
+                    _lastCallById.Remove(persistenceId);
                 }
             }
 

@@ -29,12 +29,12 @@ internal sealed class NamedType<T>(string name, ISerde<T> serde) : NamedType
             return ValueTask.CompletedTask;
         }
 
-        return recordSerde.PrepareToWriteAsync((T)payload, PartOf(topic), cancellation);
+        return recordSerde.PrepareToWriteAsync((T)payload, CreateValuePart(topic), cancellation);
     }
 
     public override KeyRecord<byte[]> Write(object payload, string topic)
     {
-        var part = PartOf(topic);
+        var part = CreateValuePart(topic);
         var bytes = new ArrayBufferWriter<byte>();
         if (serde is IRecordSerde<T> recordSerde)
         {
@@ -51,5 +51,5 @@ internal sealed class NamedType<T>(string name, ISerde<T> serde) : NamedType
     public override async ValueTask<object?> ReadAsync(byte[] bytes, RecordPart part, CancellationToken cancellation) =>
         await serde.ReadAsync(bytes, part, cancellation).ConfigureAwait(false);
 
-    private RecordPart PartOf(string topic) => new(topic, isKey: false, [Headers.Of(Headers.TypeName, name)]);
+    private RecordPart CreateValuePart(string topic) => new(topic, isKey: false, [Headers.Of(Headers.TypeName, name)]);
 }

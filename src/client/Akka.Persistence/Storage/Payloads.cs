@@ -53,19 +53,19 @@ internal sealed class Payloads(ExtendedActorSystem system, PersistenceOptions op
             return null;
         }
 
-        if (record.Headers.Text(Headers.TypeName) is { } name)
+        if (record.Headers.GetText(Headers.TypeName) is { } name)
         {
             var named = options.Find(name) ?? throw new SerializationException($"No type was added to the options as '{name}'.");
             return await named.ReadAsync(bytes, new RecordPart(record.Topic, isKey: false, record.Headers), cancellation).ConfigureAwait(false);
         }
 
-        var serializerId = record.Headers.Number(Headers.SerializerId)
+        var serializerId = record.Headers.GetNumber(Headers.SerializerId)
             ?? throw new SerializationException($"It has neither the header {Headers.TypeName} nor {Headers.SerializerId}.");
         if (!options.AkkaSerialization)
         {
             throw new SerializationException("It needs Akka's serialization, which is off.");
         }
 
-        return system.Serialization.Deserialize(bytes, checked((int)serializerId), record.Headers.Text(Headers.SerializerManifest) ?? "");
+        return system.Serialization.Deserialize(bytes, checked((int)serializerId), record.Headers.GetText(Headers.SerializerManifest) ?? "");
     }
 }

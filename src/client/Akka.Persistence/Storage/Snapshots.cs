@@ -42,7 +42,7 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
             // another actor system may have deleted those parts since.
             var entry = await WritePartsAsync(metadata, record, cancellation).ConfigureAwait(false);
             attempts.Add(entry);
-            isListed = await TryUpdateAsync(metadata.PersistenceId, entries => With(entries, entry), cancellation).ConfigureAwait(false);
+            isListed = await TryUpdateListAsync(metadata.PersistenceId, entries => InsertEntry(entries, entry), cancellation).ConfigureAwait(false);
         }
 
         await DeletePartsAsync(attempts.SkipLast(1), cancellation).ConfigureAwait(false);
@@ -50,7 +50,7 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
 
     private async Task DeleteMatchingAsync(string persistenceId, Func<Entry, bool> matches, CancellationToken cancellation)
     {
-        while (!await TryUpdateAsync(persistenceId, RemoveMatching, cancellation).ConfigureAwait(false))
+        while (!await TryUpdateListAsync(persistenceId, RemoveMatching, cancellation).ConfigureAwait(false))
         {
             // The next attempt reads the changed list.
         }
@@ -90,11 +90,11 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         }
     }
 
-    private static string KeyOf(string persistenceId) => $"snapshots/{persistenceId}";
+    private static string GetListKey(string persistenceId) => $"snapshots/{persistenceId}";
 
-    private static string KeyOf(Entry entry, int part) => $"part/{entry.Id:N}/{part}";
+    private static string GetPartKey(Entry entry, int part) => $"part/{entry.Id:N}/{part}";
 
-    private Entry[] With(Entry[] entries, Entry saved)
+    private Entry[] InsertEntry(Entry[] entries, Entry saved)
     {
         // The late snapshot of an outdated incarnation must not displace a newer one, behind which the events may be deleted.
         var newer = entries.Where(entry => entry.SequenceNr > saved.SequenceNr).ToList();
@@ -109,7 +109,7 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         foreach (var (index, part) in parts.Index())
         {
             KeyRecord<byte[]>[] records = [record with { Value = part }];
-            await Keys.AppendRecordsAsync(topics.State, KeyOf(entry, index), KeyVersion.None, records, cancellation: cancellation)
+            await Keys.AppendRecordsAsync(topics.State, GetPartKey(entry, index), KeyVersion.None, records, cancellation: cancellation)
                 .ConfigureAwait(false);
         }
 
@@ -117,7 +117,7 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
     }
 
     /// <returns>False if another actor system has changed the list meanwhile.</returns>
-    private async Task<bool> TryUpdateAsync(string persistenceId, Func<Entry[], Entry[]> update, CancellationToken cancellation)
+    private async Task<bool> TryUpdateListAsync(string persistenceId, Func<Entry[], Entry[]> update, CancellationToken cancellation)
     {
         var (before, version) = await ReadListAsync(persistenceId, cancellation).ConfigureAwait(false);
         var after = update(before);
@@ -129,7 +129,7 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         try
         {
             var list = JsonSerializer.SerializeToUtf8Bytes(after, JsonSerializerOptions.Web);
-            await Keys.AppendAsync(topics.State, KeyOf(persistenceId), version, list, cancellation).ConfigureAwait(false);
+            await Keys.AppendAsync(topics.State, GetListKey(persistenceId), version, list, cancellation).ConfigureAwait(false);
         }
         catch (VersionConflictException)
         {
@@ -141,14 +141,14 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
     }
 
     private Task<long[]> DeletePartsAsync(IEnumerable<Entry> entries, CancellationToken cancellation) => Task.WhenAll(entries
-        .SelectMany(entry => Enumerable.Range(0, entry.Parts).Select(part => KeyOf(entry, part)))
+        .SelectMany(entry => Enumerable.Range(0, entry.Parts).Select(part => GetPartKey(entry, part)))
         .Select(key => Keys.AppendAsync<string, byte[]>(topics.State, key, KeyVersion.Any, null, cancellation)));
 
     /// <returns>The entries in the order of their sequence numbers.</returns>
     private async Task<(Entry[] Entries, long Version)> ReadListAsync(string persistenceId, CancellationToken cancellation)
     {
         await topics.OpenAsync(persistenceId, cancellation).ConfigureAwait(false);
-        var page = await Keys.ReadLatestAsync<string, byte[]>(topics.State, KeyOf(persistenceId), cancellation: cancellation).ConfigureAwait(false);
+        var page = await Keys.ReadLatestAsync<string, byte[]>(topics.State, GetListKey(persistenceId), cancellation: cancellation).ConfigureAwait(false);
         var version = page.Records.Count == 0 ? KeyVersion.None : page.Version;
         if (page.Records is not [{ Value: { } list }])
         {
@@ -166,7 +166,7 @@ internal sealed class Snapshots(Topics topics, Payloads payloads, Deletions dele
         ConsumedRecord<string, byte[]>? last = null;
         for (var part = 0; part < entry.Parts; part++)
         {
-            var page = await Keys.ReadLatestAsync<string, byte[]>(topics.State, KeyOf(entry, part), cancellation: cancellation).ConfigureAwait(false);
+            var page = await Keys.ReadLatestAsync<string, byte[]>(topics.State, GetPartKey(entry, part), cancellation: cancellation).ConfigureAwait(false);
             if (page.Records is not [{ Value: { } value } record])
             {
                 return null;

@@ -11,7 +11,7 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options)
     /// <summary>Leaves room in a key for the longest prefix in <see cref="State"/>, which is <c>snapshots/</c>.</summary>
     private const int MaxIdBytes = KeyIndexes.MaxKeyBytes - 10;
 
-    private static readonly Dictionary<string, string> OfEvents = new()
+    private static readonly Dictionary<string, string> EventTopicSettings = new()
     {
         [KeyIndexes.Setting] = "true",
         ["cleanup.policy"] = "delete",
@@ -19,7 +19,7 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options)
         ["retention.bytes"] = "-1",
     };
 
-    private static readonly Dictionary<string, string> OfState = new() { [KeyIndexes.Setting] = "true", ["cleanup.policy"] = "compact" };
+    private static readonly Dictionary<string, string> StateTopicSettings = new() { [KeyIndexes.Setting] = "true", ["cleanup.policy"] = "compact" };
 
     private readonly Lock _lock = new();
     private Task<int[]>? _opening;
@@ -43,7 +43,7 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options)
             if (_opening is null or { IsCompleted: true, IsCompletedSuccessfully: false })
             {
                 // Other callers share this task, so the first caller's token must not end it.
-                _opening = Task.WhenAll(EnsureAsync(Events, OfEvents, CancellationToken.None), EnsureAsync(State, OfState, CancellationToken.None));
+                _opening = Task.WhenAll(EnsureTopicAsync(Events, EventTopicSettings, CancellationToken.None), EnsureTopicAsync(State, StateTopicSettings, CancellationToken.None));
             }
 
             opening = _opening;
@@ -64,7 +64,7 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options)
             _ => throw new ArgumentException("The persistence id has half of a surrogate pair, which UTF-8 cannot hold.", nameof(persistenceId)),
         };
 
-    private async Task<int> EnsureAsync(string topic, Dictionary<string, string> required, CancellationToken cancellation)
+    private async Task<int> EnsureTopicAsync(string topic, Dictionary<string, string> required, CancellationToken cancellation)
     {
         var admin = client.Admin;
         if (await StateTopics.FindAsync(admin, topic, cancellation).ConfigureAwait(false) is null)
@@ -73,10 +73,10 @@ internal sealed class Topics(MilenaClient client, PersistenceOptions options)
             await StateTopics.CreateAsync(admin, topic, options.Partitions, options.ReplicationFactor, settings, cancellation).ConfigureAwait(false);
         }
 
-        return await StateTopics.OnceKnownAsync(() => CheckAsync(topic, required, cancellation), cancellation).ConfigureAwait(false);
+        return await StateTopics.RetryWhileTopicUnknownAsync(() => ValidateTopicAsync(topic, required, cancellation), cancellation).ConfigureAwait(false);
     }
 
-    private async Task<int> CheckAsync(string topic, Dictionary<string, string> required, CancellationToken cancellation)
+    private async Task<int> ValidateTopicAsync(string topic, Dictionary<string, string> required, CancellationToken cancellation)
     {
         var actual = await client.Admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation).ConfigureAwait(false);
         var missingSettings = required

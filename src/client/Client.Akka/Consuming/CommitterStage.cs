@@ -14,35 +14,35 @@ internal sealed class CommitterStage(CommitterSettings settings) : GraphStage<Fl
 
     private sealed class Logic : TimerGraphStageLogic
     {
-        private const string Due = "due";
+        private const string CommitTimerKey = "due";
 
         private readonly CommitterStage _stage;
         private readonly CommitterSettings _settings;
         private readonly List<ICommittable> _collected = [];
-        private Action<(ICommittable Batch, Exception? Error)> _committed = static _ => { };
+        private Action<(ICommittable Batch, Exception? Error)> _onCommitted = static _ => { };
         private bool _isDue;
         private bool _isCommitting;
-        private ICommittable? _done;
+        private ICommittable? _committedBatch;
 
         public Logic(CommitterStage stage, CommitterSettings settings)
             : base(stage.Shape)
         {
             _stage = stage;
             _settings = settings;
-            SetHandler(stage._in, OnPush, onUpstreamFinish: Commit);
-            SetHandler(stage._out, onPull: GiveDone);
+            SetHandler(stage._in, OnPush, onUpstreamFinish: CommitIfDue);
+            SetHandler(stage._out, onPull: EmitCommittedBatch);
         }
 
         public override void PreStart()
         {
-            _committed = GetAsyncCallback<(ICommittable Batch, Exception? Error)>(OnCommitted);
+            _onCommitted = GetAsyncCallback<(ICommittable Batch, Exception? Error)>(OnCommitted);
             Pull(_stage._in);
         }
 
         protected override void OnTimer(object timerKey)
         {
             _isDue = true;
-            Commit();
+            CommitIfDue();
         }
 
         private void OnPush()
@@ -55,18 +55,18 @@ internal sealed class CommitterStage(CommitterSettings settings) : GraphStage<Fl
 
             if (_collected.Count == 0)
             {
-                ScheduleOnce(Due, _settings.MaxInterval);
+                ScheduleOnce(CommitTimerKey, _settings.MaxInterval);
             }
 
             _collected.Add(committable);
-            Commit();
-            PullMore();
+            CommitIfDue();
+            PullIfBatchHasRoom();
         }
 
         /// <summary>Commits if a commit is due, and the previous batch was committed and emitted.</summary>
-        private void Commit()
+        private void CommitIfDue()
         {
-            if (_isCommitting || _done is not null)
+            if (_isCommitting || _committedBatch is not null)
             {
                 return;
             }
@@ -82,7 +82,7 @@ internal sealed class CommitterStage(CommitterSettings settings) : GraphStage<Fl
             {
                 var batch = CommittableOffsetBatch.Of(_collected);
                 _collected.Clear();
-                CancelTimer(Due);
+                CancelTimer(CommitTimerKey);
                 _isDue = false;
                 _isCommitting = true;
                 _ = CommitAsync(batch);
@@ -94,11 +94,11 @@ internal sealed class CommitterStage(CommitterSettings settings) : GraphStage<Fl
             try
             {
                 await batch.CommitAsync().ConfigureAwait(false);
-                _committed((batch, null));
+                _onCommitted((batch, null));
             }
             catch (Exception e)
             {
-                _committed((batch, e));
+                _onCommitted((batch, e));
             }
         }
 
@@ -111,25 +111,25 @@ internal sealed class CommitterStage(CommitterSettings settings) : GraphStage<Fl
                 return;
             }
 
-            _done = result.Batch;
+            _committedBatch = result.Batch;
             if (IsAvailable(_stage._out))
             {
-                GiveDone();
+                EmitCommittedBatch();
             }
         }
 
-        private void GiveDone()
+        private void EmitCommittedBatch()
         {
-            if (_done is { } batch)
+            if (_committedBatch is { } batch)
             {
-                _done = null;
+                _committedBatch = null;
                 Push(_stage._out, batch);
-                Commit();
-                PullMore();
+                CommitIfDue();
+                PullIfBatchHasRoom();
             }
         }
 
-        private void PullMore()
+        private void PullIfBatchHasRoom()
         {
             if (_collected.Count < _settings.MaxBatch && !IsClosed(_stage._in) && !HasBeenPulled(_stage._in))
             {

@@ -15,25 +15,25 @@ namespace Milena.Client.Akka;
 internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumerControl
 {
     /// <summary>How long reading waits for space in the inbox before it pauses the partitions. Rebalances are delayed meanwhile.</summary>
-    private static readonly TimeSpan BusyTime = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan MaxCapacityWait = TimeSpan.FromMilliseconds(200);
 
     private readonly ConsumerSettings<TKey, TValue> _settings;
     private readonly Subscription _subscription;
     private readonly bool _isCommittable;
     private readonly Consumer<TKey, TValue> _consumer;
     private readonly ConcurrentDictionary<TopicPartition, (PartitionLease Lease, RecordInbox<TKey, TValue> Inbox)> _leases = [];
-    private readonly SemaphoreSlim _committing = new(1);
+    private readonly SemaphoreSlim _commitLock = new(1);
     private readonly CancellationTokenSource _stopping = new();
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _hurry = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _shutdownRequested = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _closed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly RecordInbox<TKey, TValue>? _shared;
-    private Action<PartitionLease, RecordInbox<TKey, TValue>> _opened = static (_, _) => { };
+    private readonly RecordInbox<TKey, TValue>? _sharedInbox;
+    private Action<PartitionLease, RecordInbox<TKey, TValue>> _onPartitionOpened = static (_, _) => { };
     private Action<Exception?> _stop = static _ => { };
     private Decider _decider = Deciders.StoppingDecider;
     private ILoggingAdapter _log = NoLogger.Instance;
-    private readonly Lock _starting = new();
-    private Task _reading = Task.CompletedTask;
+    private readonly Lock _startLock = new();
+    private Task _readLoop = Task.CompletedTask;
     private bool _isStopped;
     private volatile bool _isEnding;
     private volatile bool _isAbandoned;
@@ -51,7 +51,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
         _settings = settings;
         _subscription = subscription;
         _isCommittable = isCommittable;
-        _shared = isPartitioned ? null : NewInbox();
+        _sharedInbox = isPartitioned ? null : CreateInbox();
         _consumer = settings.Client.CreateConsumer(
             settings.Group, settings.Options with { AutoCommitInterval = TimeSpan.Zero }, settings.Keys, settings.Values);
     }
@@ -61,20 +61,20 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
     public string? Group => _settings.Group;
 
     /// <summary>The inbox that all partitions share.</summary>
-    public RecordInbox<TKey, TValue> Inbox => _shared ?? throw new InvalidOperationException("Each partition has an inbox of its own.");
+    public RecordInbox<TKey, TValue> Inbox => _sharedInbox ?? throw new InvalidOperationException("Each partition has an inbox of its own.");
 
     /// <param name="attributes">Their supervision strategy decides about records that cannot be read.</param>
     /// <param name="opened">Called with each partition that this source is given.</param>
     /// <param name="stop">Ends the source: with an error, or null to complete it.</param>
     public void Start(Attributes attributes, ILoggingAdapter log, Action<PartitionLease, RecordInbox<TKey, TValue>> opened, Action<Exception?> stop)
     {
-        lock (_starting)
+        lock (_startLock)
         {
             _decider = attributes.GetDecider();
             _log = log;
-            _opened = opened;
+            _onPartitionOpened = opened;
             _stop = stop;
-            _reading = SupervisedLoop.Ends(Fail).Start(ReadAsync, _stopping.Token);
+            _readLoop = SupervisedLoop.Ends(Fail).Start(ReadAsync, _stopping.Token);
             if (_isStopped)
             {
                 stop(null);
@@ -93,7 +93,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
 
     public Task StopAsync()
     {
-        lock (_starting)
+        lock (_startLock)
         {
             _isStopped = true;
             _stop(null);
@@ -104,14 +104,14 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
 
     public Task ShutdownAsync()
     {
-        _hurry.TrySetResult();
+        _shutdownRequested.TrySetResult();
         _ = StopAsync();
         return _closed.Task;
     }
 
     public async Task CommitAsync(IReadOnlyCollection<PartitionLease> leases, CancellationToken cancellation)
     {
-        await _committing.WaitAsync(cancellation).ConfigureAwait(false);
+        await _commitLock.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
             var offsets = leases
@@ -125,7 +125,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
                     .ConfigureAwait(false);
                 foreach (var (lease, offset) in offsets)
                 {
-                    lease.Committed(offset.Offset);
+                    lease.MarkCommitted(offset.Offset);
                 }
             }
         }
@@ -136,14 +136,14 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
         }
         finally
         {
-            _committing.Release();
+            _commitLock.Release();
         }
     }
 
     public async Task<IDisposable> HoldAsync()
     {
-        await _committing.WaitAsync().ConfigureAwait(false);
-        return new Hold(_committing);
+        await _commitLock.WaitAsync().ConfigureAwait(false);
+        return new Hold(_commitLock);
     }
 
     public bool IsHeld(PartitionLease lease) => !_isAbandoned && _leases.TryGetValue(lease.Partition, out var holder) && holder.Lease == lease;
@@ -191,9 +191,9 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
     {
         var callbacks = new RebalanceCallbacks
         {
-            Assigned = AssignedAsync,
-            Revoked = partitions => RevokedAsync(partitions, isLost: false),
-            Lost = partitions => RevokedAsync(partitions, isLost: true)
+            Assigned = OnPartitionsAssignedAsync,
+            Revoked = partitions => OnPartitionsRevokedAsync(partitions, isLost: false),
+            Lost = partitions => OnPartitionsRevokedAsync(partitions, isLost: true)
         };
         if (_subscription.Partitions is { } partitions)
         {
@@ -206,7 +206,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
                 }
             }
 
-            await AssignedAsync([.. partitions.Keys]).ConfigureAwait(false);
+            await OnPartitionsAssignedAsync([.. partitions.Keys]).ConfigureAwait(false);
         }
         else if (_subscription.Pattern is { } pattern)
         {
@@ -234,7 +234,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
             if (_leases.TryGetValue(first.TopicPartition, out var holder))
             {
                 holder.Inbox.Add(holder.Lease, new ArraySegment<ConsumedRecord<TKey, TValue>>(records, start, end - start));
-                if (_shared is null)
+                if (_sharedInbox is null)
                 {
                     // Pause only this partition; the others continue.
                     holder.Inbox.PauseIfFull();
@@ -242,14 +242,14 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
             }
         }
 
-        if (_shared is not null)
+        if (_sharedInbox is not null)
         {
-            await _shared.WaitForCapacityAsync(BusyTime, _stopping.Token).ConfigureAwait(false);
-            _shared.PauseIfFull();
+            await _sharedInbox.WaitForCapacityAsync(MaxCapacityWait, _stopping.Token).ConfigureAwait(false);
+            _sharedInbox.PauseIfFull();
         }
     }
 
-    private async Task AssignedAsync(IReadOnlyCollection<TopicPartition> partitions)
+    private async Task OnPartitionsAssignedAsync(IReadOnlyCollection<TopicPartition> partitions)
     {
         if (_subscription.OffsetsOnAssign is { } find)
         {
@@ -262,7 +262,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
         foreach (var partition in partitions)
         {
             var lease = new PartitionLease(partition, this);
-            var inbox = _shared ?? NewInbox();
+            var inbox = _sharedInbox ?? CreateInbox();
             _leases[partition] = (lease, inbox);
             inbox.Open(lease);
             if (_isEnding)
@@ -270,18 +270,18 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
                 inbox.End(null);
             }
 
-            _opened(lease, inbox);
+            _onPartitionOpened(lease, inbox);
         }
     }
 
-    private async Task RevokedAsync(IReadOnlyCollection<TopicPartition> partitions, bool isLost)
+    private async Task OnPartitionsRevokedAsync(IReadOnlyCollection<TopicPartition> partitions, bool isLost)
     {
         var revokedLeases = partitions.Select(partition => _leases.GetValueOrDefault(partition)).Where(holder => holder.Lease is not null).ToList();
         var allProcessed = Task.WhenAll(revokedLeases.Select(holder => holder.Lease.End()));
         foreach (var (lease, inbox) in revokedLeases)
         {
             inbox.Close(lease);
-            if (_shared is null)
+            if (_sharedInbox is null)
             {
                 inbox.End(null);
             }
@@ -291,7 +291,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
         {
             if (!_isEnding)
             {
-                await WaitAsync(allProcessed, _settings.RevokeTimeout).ConfigureAwait(false);
+                await WaitAtMostAsync(allProcessed, _settings.RevokeTimeout).ConfigureAwait(false);
             }
 
             await CommitQuietlyAsync([.. revokedLeases.Select(holder => holder.Lease)]).ConfigureAwait(false);
@@ -323,7 +323,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
             {
                 if (failure is null)
                 {
-                    await WaitAsync(Task.WhenAny(allProcessed, _hurry.Task), _settings.StopTimeout).ConfigureAwait(false);
+                    await WaitAtMostAsync(Task.WhenAny(allProcessed, _shutdownRequested.Task), _settings.StopTimeout).ConfigureAwait(false);
                 }
 
                 // Commit here, because manually assigned partitions are not revoked when the consumer leaves.
@@ -331,7 +331,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
             }
 
             await _stopping.CancelAsync().ConfigureAwait(false);
-            await _reading.ConfigureAwait(false);
+            await _readLoop.ConfigureAwait(false);
             await _consumer.DisposeAsync().ConfigureAwait(false);
         }
         catch (Exception e)
@@ -356,7 +356,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
         }
     }
 
-    private RecordInbox<TKey, TValue> NewInbox() => new(_settings.Options.MaxBatchRecords, SetPaused);
+    private RecordInbox<TKey, TValue> CreateInbox() => new(_settings.Options.MaxBatchRecords, SetPaused);
 
     private void SetPaused(IEnumerable<TopicPartition> partitions, bool isPaused)
     {
@@ -380,7 +380,7 @@ internal sealed class ConsumerSession<TKey, TValue> : ILeaseCommitter, IConsumer
         }
     }
 
-    private static Task WaitAsync(Task task, TimeSpan timeout) => Task.WhenAny(task, Task.Delay(timeout));
+    private static Task WaitAtMostAsync(Task task, TimeSpan timeout) => Task.WhenAny(task, Task.Delay(timeout));
 
     private sealed class Hold(SemaphoreSlim semaphore) : IDisposable
     {

@@ -13,8 +13,8 @@ internal class InboxLogic<TKey, TValue, TOut>(
 {
     public override void PreStart()
     {
-        inbox.Listen(GetAsyncCallback(OnNews));
-        OnNews();
+        inbox.Listen(GetAsyncCallback(OnInboxChanged));
+        OnInboxChanged();
     }
 
     protected override void EmitNext()
@@ -29,7 +29,7 @@ internal class InboxLogic<TKey, TValue, TOut>(
         }
     }
 
-    private void OnNews()
+    private void OnInboxChanged()
     {
         if (IsAvailable(Out))
         {

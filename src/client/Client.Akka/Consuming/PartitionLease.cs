@@ -30,11 +30,11 @@ internal interface ILeaseCommitter
 internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter committer)
 {
     private readonly Lock _lock = new();
-    private long _given;
+    private long _emittedEndOffset;
     private CommittedOffset _processed;
     private long _committed;
     private bool _isEnding;
-    private TaskCompletionSource? _settled;
+    private TaskCompletionSource? _allProcessed;
 
     public TopicPartition Partition => partition;
 
@@ -80,7 +80,7 @@ internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter c
     }
 
     /// <summary>Whether the stream may have this record; from <see cref="End"/> on it may not.</summary>
-    public bool TryGive(long offset)
+    public bool TryMarkEmitted(long offset)
     {
         lock (_lock)
         {
@@ -89,25 +89,25 @@ internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter c
                 return false;
             }
 
-            PreviousEndOffset = _given;
-            _given = offset + 1;
+            PreviousEndOffset = _emittedEndOffset;
+            _emittedEndOffset = offset + 1;
             return true;
         }
     }
 
-    public void Processed(CommittedOffset offset)
+    public void MarkProcessed(CommittedOffset offset)
     {
         lock (_lock)
         {
             if (offset.Offset > _processed.Offset)
             {
                 _processed = offset;
-                Settle();
+                SignalIfAllProcessed();
             }
         }
     }
 
-    public void Committed(long offset)
+    public void MarkCommitted(long offset)
     {
         lock (_lock)
         {
@@ -122,17 +122,17 @@ internal sealed class PartitionLease(TopicPartition partition, ILeaseCommitter c
         lock (_lock)
         {
             _isEnding = true;
-            _settled ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            Settle();
-            return _settled.Task;
+            _allProcessed ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            SignalIfAllProcessed();
+            return _allProcessed.Task;
         }
     }
 
-    private void Settle()
+    private void SignalIfAllProcessed()
     {
-        if (_processed.Offset >= _given)
+        if (_processed.Offset >= _emittedEndOffset)
         {
-            _settled?.TrySetResult();
+            _allProcessed?.TrySetResult();
         }
     }
 }

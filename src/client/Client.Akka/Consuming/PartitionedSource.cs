@@ -48,7 +48,7 @@ internal sealed class PartitionedSource<TKey, TValue, TOut>(
             {
                 if (!partition.Lease.IsEnding)
                 {
-                    Push(Out, (partition.Lease.Partition, SourceOf(partition.Lease, partition.Inbox)));
+                    Push(Out, (partition.Lease.Partition, CreatePartitionSource(partition.Lease, partition.Inbox)));
                     return;
                 }
             }
@@ -63,7 +63,7 @@ internal sealed class PartitionedSource<TKey, TValue, TOut>(
             }
         }
 
-        private Source<TOut, IConsumerControl> SourceOf(PartitionLease lease, RecordInbox<TKey, TValue> inbox)
+        private Source<TOut, IConsumerControl> CreatePartitionSource(PartitionLease lease, RecordInbox<TKey, TValue> inbox)
         {
             var ended = GetAsyncCallback<Exception?>(failure =>
             {

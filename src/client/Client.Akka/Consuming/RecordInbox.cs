@@ -15,25 +15,25 @@ internal sealed class RecordInbox<TKey, TValue>(int capacity, Action<IEnumerable
     private readonly Queue<(PartitionLease Lease, ArraySegment<ConsumedRecord<TKey, TValue>> Records)> _runs = [];
     private readonly HashSet<PartitionLease> _leases = [];
     private readonly SemaphoreSlim _capacityFreed = new(0);
-    private int _waiting;
+    private int _bufferedCount;
     private bool _isPaused;
     private bool _isEnded;
     private Exception? _error;
     private volatile bool _isDropped;
-    private volatile Action? _news;
+    private volatile Action? _onChanged;
 
     // The read position. It needs no lock, because only one source reads at a time.
     private PartitionLease? _lease;
-    private ArraySegment<ConsumedRecord<TKey, TValue>> _current = [];
-    private int _next;
+    private ArraySegment<ConsumedRecord<TKey, TValue>> _currentRun = [];
+    private int _nextIndex;
 
     /// <summary>Whether the inbox has ended and its remaining records are discarded.</summary>
     public bool IsDropped => _isDropped;
 
-    private bool IsFull => _waiting >= capacity || _isEnded;
+    private bool IsFull => _bufferedCount >= capacity || _isEnded;
 
     /// <summary>Sets the callback that notifies the source of new records. Replaces the previous callback.</summary>
-    public void Listen(Action? news) => _news = news;
+    public void Listen(Action? news) => _onChanged = news;
 
     /// <summary>Takes records of this partition too.</summary>
     public void Open(PartitionLease lease)
@@ -66,10 +66,10 @@ internal sealed class RecordInbox<TKey, TValue>(int capacity, Action<IEnumerable
             }
 
             _runs.Enqueue((lease, records));
-            _waiting += records.Count;
+            _bufferedCount += records.Count;
         }
 
-        _news?.Invoke();
+        _onChanged?.Invoke();
     }
 
     /// <summary>Waits a while for space. A short wait costs less than to pause all partitions.</summary>
@@ -113,7 +113,7 @@ internal sealed class RecordInbox<TKey, TValue>(int capacity, Action<IEnumerable
         }
 
         PauseIfFull();
-        _news?.Invoke();
+        _onChanged?.Invoke();
     }
 
     /// <summary>The next record that the stream may have.</summary>
@@ -121,18 +121,18 @@ internal sealed class RecordInbox<TKey, TValue>(int capacity, Action<IEnumerable
     {
         while (!_isDropped)
         {
-            if (_next < _current.Count)
+            if (_nextIndex < _currentRun.Count)
             {
                 lease = _lease!;
-                record = _current[_next];
-                _next++;
-                if (lease.TryGive(record.Offset))
+                record = _currentRun[_nextIndex];
+                _nextIndex++;
+                if (lease.TryMarkEmitted(record.Offset))
                 {
                     return true;
                 }
 
                 // The partition was revoked. Skip the remaining records; its next reader gets them.
-                _next = _current.Count;
+                _nextIndex = _currentRun.Count;
             }
             else if (!TryTakeRun())
             {
@@ -165,9 +165,9 @@ internal sealed class RecordInbox<TKey, TValue>(int capacity, Action<IEnumerable
             }
 
             _lease = run.Lease;
-            _current = run.Records;
-            _next = 0;
-            _waiting -= run.Records.Count;
+            _currentRun = run.Records;
+            _nextIndex = 0;
+            _bufferedCount -= run.Records.Count;
             if (IsFull)
             {
                 return true;

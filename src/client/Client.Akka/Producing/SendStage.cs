@@ -40,8 +40,8 @@ internal sealed class SendStage<TKey, TValue, TPassThrough>(int parallelism, Fun
             _parallelism = parallelism;
             _send = send;
             _decider = decider;
-            SetHandler(stage._in, OnPush, onUpstreamFinish: Give);
-            SetHandler(stage._out, onPull: Give);
+            SetHandler(stage._in, OnPush, onUpstreamFinish: EmitAcknowledgedAndPull);
+            SetHandler(stage._out, onPull: EmitAcknowledgedAndPull);
         }
 
         public override void PreStart()
@@ -49,7 +49,7 @@ internal sealed class SendStage<TKey, TValue, TPassThrough>(int parallelism, Fun
             _wake = GetAsyncCallback(() =>
             {
                 _isWaiting = false;
-                Give();
+                EmitAcknowledgedAndPull();
             });
             Pull(_stage._in);
         }
@@ -57,10 +57,10 @@ internal sealed class SendStage<TKey, TValue, TPassThrough>(int parallelism, Fun
         private void OnPush()
         {
             _inFlight.Enqueue(new Sending(Grab(_stage._in), _send));
-            Give();
+            EmitAcknowledgedAndPull();
         }
 
-        private void Give()
+        private void EmitAcknowledgedAndPull()
         {
             while (!_isWaiting && IsAvailable(_stage._out) && _inFlight.TryPeek(out var first))
             {
@@ -102,7 +102,7 @@ internal sealed class SendStage<TKey, TValue, TPassThrough>(int parallelism, Fun
         private readonly ProducerMessage<TKey, TValue, TPassThrough> _message;
         private readonly ValueTask<RecordPosition>[] _records;
         private readonly RecordPosition[] _positions;
-        private int _done;
+        private int _completedCount;
 
         public Sending(ProducerMessage<TKey, TValue, TPassThrough> message, Func<ProducerRecord<TKey, TValue>, ValueTask<RecordPosition>> send)
         {
@@ -131,9 +131,9 @@ internal sealed class SendStage<TKey, TValue, TPassThrough>(int parallelism, Fun
         /// <param name="wake">If the result is true, this is called once when the method should be called again.</param>
         public bool IsInProgress(Action wake)
         {
-            for (; _done < _records.Length && Error is null; _done++)
+            for (; _completedCount < _records.Length && Error is null; _completedCount++)
             {
-                var awaiter = _records[_done].ConfigureAwait(false).GetAwaiter();
+                var awaiter = _records[_completedCount].ConfigureAwait(false).GetAwaiter();
                 if (!awaiter.IsCompleted)
                 {
                     awaiter.UnsafeOnCompleted(wake);
@@ -142,7 +142,7 @@ internal sealed class SendStage<TKey, TValue, TPassThrough>(int parallelism, Fun
 
                 try
                 {
-                    _positions[_done] = awaiter.GetResult();
+                    _positions[_completedCount] = awaiter.GetResult();
                 }
                 catch (Exception e)
                 {

@@ -21,8 +21,8 @@ internal sealed class TransactionStage<TKey, TValue>(Func<TransactionWriter<TKey
     {
         private readonly TransactionStage<TKey, TValue> _stage;
         private readonly TransactionWriter<TKey, TValue> _writer;
-        private Action _written = static () => { };
-        private Task<List<ProducerResult<TKey, TValue, PartitionOffset>>>? _writing;
+        private Action _onWritten = static () => { };
+        private Task<List<ProducerResult<TKey, TValue, PartitionOffset>>>? _pendingWrite;
 
         public Logic(TransactionStage<TKey, TValue> stage, TransactionWriter<TKey, TValue> writer)
             : base(stage.Shape)
@@ -33,21 +33,21 @@ internal sealed class TransactionStage<TKey, TValue>(Func<TransactionWriter<TKey
             SetHandler(stage._out, onPull: () => Pull(stage._in));
         }
 
-        public override void PreStart() => _written = GetAsyncCallback(OnWritten);
+        public override void PreStart() => _onWritten = GetAsyncCallback(OnWritten);
 
         public override void PostStop() => _ = CloseAsync(Log);
 
         private void OnPush()
         {
             var messages = Grab(_stage._in);
-            _writing = Task.Run(() => _writer.WriteAsync(messages));
-            _writing.ConfigureAwait(false).GetAwaiter().OnCompleted(_written);
+            _pendingWrite = Task.Run(() => _writer.WriteAsync(messages));
+            _pendingWrite.ConfigureAwait(false).GetAwaiter().OnCompleted(_onWritten);
         }
 
         private void OnWritten()
         {
-            var written = _writing!;
-            _writing = null;
+            var written = _pendingWrite!;
+            _pendingWrite = null;
             // An exception in a callback fails the stage.
             Push(_stage._out, written.GetAwaiter().GetResult());
             CompleteIfDone();
@@ -55,7 +55,7 @@ internal sealed class TransactionStage<TKey, TValue>(Func<TransactionWriter<TKey
 
         private void CompleteIfDone()
         {
-            if (_writing is null && IsClosed(_stage._in))
+            if (_pendingWrite is null && IsClosed(_stage._in))
             {
                 CompleteStage();
             }
@@ -66,7 +66,7 @@ internal sealed class TransactionStage<TKey, TValue>(Func<TransactionWriter<TKey
             try
             {
                 await using var writer = _writer;
-                if (_writing is { } pendingWrite)
+                if (_pendingWrite is { } pendingWrite)
                 {
                     await pendingWrite.ConfigureAwait(false);
                 }

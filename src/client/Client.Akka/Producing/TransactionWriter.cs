@@ -45,7 +45,7 @@ internal sealed class TransactionWriter<TKey, TValue>(MilenaClient client, ISerd
 
     public ValueTask DisposeAsync() => _producer?.DisposeAsync() ?? ValueTask.CompletedTask;
 
-    private static Dictionary<PartitionLease, CommittedOffset> OffsetsOf(IEnumerable<PartitionOffset> positions)
+    private static Dictionary<PartitionLease, CommittedOffset> CollectOffsetsToCommit(IEnumerable<PartitionOffset> positions)
     {
         var offsets = new Dictionary<PartitionLease, CommittedOffset>();
         foreach (var position in positions)
@@ -78,7 +78,7 @@ internal sealed class TransactionWriter<TKey, TValue>(MilenaClient client, ISerd
     private async Task<List<ProducerResult<TKey, TValue, PartitionOffset>>> CommitAsync(
         ILeaseCommitter source, List<ProducerMessage<TKey, TValue, PartitionOffset>> messages)
     {
-        var offsets = OffsetsOf(messages.Select(message => message.PassThrough));
+        var offsets = CollectOffsetsToCommit(messages.Select(message => message.PassThrough));
         if (_producer is null)
         {
             var id = transactionalId ?? $"{source.Group}-{Guid.NewGuid():N}";
@@ -94,8 +94,8 @@ internal sealed class TransactionWriter<TKey, TValue>(MilenaClient client, ISerd
         foreach (var (lease, offset) in offsets)
         {
             // In this order, the source never sees an offset that it would have to commit itself.
-            lease.Committed(offset.Offset);
-            lease.Processed(offset);
+            lease.MarkCommitted(offset.Offset);
+            lease.MarkProcessed(offset);
         }
 
         return [.. messages.Zip(positions, (message, written) => new ProducerResult<TKey, TValue, PartitionOffset>(message, written))];

@@ -9,7 +9,7 @@ namespace Milena.Client;
 internal sealed class AdminCalls(ClusterLink cluster)
 {
     /// <summary>How long a topic may remain unknown to some brokers after another has created it.</summary>
-    private static readonly TimeSpan Propagation = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan TopicPropagationTime = TimeSpan.FromSeconds(5);
 
     private readonly ConcurrentDictionary<string, long> _newTopics = new();
 
@@ -27,13 +27,13 @@ internal sealed class AdminCalls(ClusterLink cluster)
         where TKey : notnull
     {
         var start = cluster.Options.Time.GetTimestamp();
-        var pending = new PendingKeys<TKey, TValue>(action, keys, changes, IsNew);
+        var pending = new PendingKeys<TKey, TValue>(action, keys, changes, IsRecentlyChangedTopic);
         for (var attempt = 1; pending.Open.Count > 0; attempt++)
         {
             var remaining = cluster.Options.CallTimeout - cluster.Options.Time.GetElapsedTime(start);
             if (remaining <= TimeSpan.Zero)
             {
-                pending.GiveUp(pending.Open);
+                pending.FailPending(pending.Open);
                 break;
             }
 
@@ -43,7 +43,7 @@ internal sealed class AdminCalls(ClusterLink cluster)
             }
 
             var timeout = remaining < cluster.Options.RequestTimeout ? remaining : cluster.Options.RequestTimeout;
-            await TryAsync(pending, route, send, isFirst: attempt == 1, timeout, cancellation).ConfigureAwait(false);
+            await RunAttemptAsync(pending, route, send, isFirst: attempt == 1, timeout, cancellation).ConfigureAwait(false);
         }
 
         return pending.Results;
@@ -56,7 +56,7 @@ internal sealed class AdminCalls(ClusterLink cluster)
         (await ForEachAsync(action, [""], route, send, cancellation, changes).ConfigureAwait(false))[""];
 
     /// <summary>The brokers that are alive now.</summary>
-    public Task<IReadOnlyList<int>> BrokersAsync(CancellationToken cancellation) => OnceAsync<IReadOnlyList<int>>(
+    public Task<IReadOnlyList<int>> ListBrokersAsync(CancellationToken cancellation) => OnceAsync<IReadOnlyList<int>>(
         "list the brokers",
         Routes.Any,
         async request =>
@@ -72,7 +72,7 @@ internal sealed class AdminCalls(ClusterLink cluster)
     {
         while (true)
         {
-            var brokers = await BrokersAsync(cancellation).ConfigureAwait(false);
+            var brokers = await ListBrokersAsync(cancellation).ConfigureAwait(false);
             var results = await ForEachAsync(action, brokers, Routes.Broker<int>(broker => broker), send, cancellation).ConfigureAwait(false);
             // If a broker has left, start over: other brokers take over its groups and transactions, and may have responded before they did.
             if (!results.Errors.Values.Any(error => error.Code == ErrorCode.BrokerNotAvailable))
@@ -84,7 +84,7 @@ internal sealed class AdminCalls(ClusterLink cluster)
     }
 
     /// <summary>The partitions of all topics that this client may see.</summary>
-    public Task<IReadOnlyList<TopicPartition>> PartitionsAsync(CancellationToken cancellation) => OnceAsync<IReadOnlyList<TopicPartition>>(
+    public Task<IReadOnlyList<TopicPartition>> ListPartitionsAsync(CancellationToken cancellation) => OnceAsync<IReadOnlyList<TopicPartition>>(
         "list the partitions",
         Routes.Any,
         async request =>
@@ -101,7 +101,7 @@ internal sealed class AdminCalls(ClusterLink cluster)
     {
         foreach (var (known, changedAt) in _newTopics)
         {
-            if (cluster.Options.Time.GetElapsedTime(changedAt) > Propagation)
+            if (cluster.Options.Time.GetElapsedTime(changedAt) > TopicPropagationTime)
             {
                 _newTopics.TryRemove(known, out _);
             }
@@ -113,7 +113,7 @@ internal sealed class AdminCalls(ClusterLink cluster)
     /// <summary>Undoes <see cref="TopicChanged"/>: the topic is about to be deleted.</summary>
     public void OnTopicDeleting(string topic) => _newTopics.TryRemove(topic, out _);
 
-    private async Task TryAsync<TKey, TValue>(
+    private async Task RunAttemptAsync<TKey, TValue>(
         PendingKeys<TKey, TValue> pending, AdminRoute<TKey> route, Func<AdminRequest<TKey, TValue>, Task> send, bool isFirst, TimeSpan timeout,
         CancellationToken cancellation)
         where TKey : notnull
@@ -135,10 +135,10 @@ internal sealed class AdminCalls(ClusterLink cluster)
             return;
         }
 
-        await Task.WhenAll(batches.Select(batch => RequestAsync(pending, batch, send, timeout, cancellation))).ConfigureAwait(false);
+        await Task.WhenAll(batches.Select(batch => SendBatchAsync(pending, batch, send, timeout, cancellation))).ConfigureAwait(false);
     }
 
-    private async Task RequestAsync<TKey, TValue>(
+    private async Task SendBatchAsync<TKey, TValue>(
         PendingKeys<TKey, TValue> pending, BrokerBatch<TKey> batch, Func<AdminRequest<TKey, TValue>, Task> send, TimeSpan timeout,
         CancellationToken cancellation)
         where TKey : notnull
@@ -149,9 +149,9 @@ internal sealed class AdminCalls(ClusterLink cluster)
         {
             var connection = await cluster.ConnectAsync(batch.Broker, batch.Use, cancellation).ConfigureAwait(false);
             request = new AdminRequest<TKey, TValue>(pending, batch.Keys, batch.Broker, connection, timeout, cancellation);
-            pending.Begin(keys);
+            pending.BeginAttempt(keys);
             await send(request).ConfigureAwait(false);
-            pending.End(keys, batch.Broker);
+            pending.EndAttempt(keys, batch.Broker);
         }
         catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException { IsRetriable: true })
         {
@@ -165,11 +165,11 @@ internal sealed class AdminCalls(ClusterLink cluster)
         catch (Exception e) when (e is NotSupportedException or InvalidOperationException and not ObjectDisposedException)
         {
             // InvalidOperationException means that the request has a field that the negotiated version cannot carry.
-            pending.GiveUp(keys, ErrorCode.UnsupportedVersion, $"Broker {batch.Broker} cannot do that: {e.Message}");
+            pending.FailPending(keys, ErrorCode.UnsupportedVersion, $"Broker {batch.Broker} cannot do that: {e.Message}");
         }
     }
 
-    private bool IsNew<TKey>(TKey key)
+    private bool IsRecentlyChangedTopic<TKey>(TKey key)
     {
         var topic = key switch
         {
@@ -179,6 +179,6 @@ internal sealed class AdminCalls(ClusterLink cluster)
             ConfigResource { Type: ConfigResourceType.Topic } resource => resource.Name,
             _ => null,
         };
-        return topic is not null && _newTopics.TryGetValue(topic, out var changedAt) && cluster.Options.Time.GetElapsedTime(changedAt) <= Propagation;
+        return topic is not null && _newTopics.TryGetValue(topic, out var changedAt) && cluster.Options.Time.GetElapsedTime(changedAt) <= TopicPropagationTime;
     }
 }

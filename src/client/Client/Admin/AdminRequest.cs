@@ -50,7 +50,7 @@ internal sealed class AdminRequest<TKey, TValue>(
     {
         if (code == ErrorCode.None)
         {
-            pending.Done(key, value);
+            pending.SetResult(key, value);
         }
         else
         {

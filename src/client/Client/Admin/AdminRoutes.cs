@@ -21,14 +21,14 @@ internal enum CoordinatorKind : sbyte
 /// <summary>Finds the broker to which an admin request must be sent.</summary>
 internal sealed class AdminRoutes(ClusterLink cluster)
 {
-    private const short FirstWithSeveralCoordinators = 4;
+    private const short FirstVersionWithBatchedCoordinators = 4;
 
     /// <summary>
     /// Any broker, for requests that it serves from its own metadata. They use a separate connection: queued behind a
     /// request that waits for the controller, they would make a live broker look dead.
     /// </summary>
     public Task<IEnumerable<BrokerBatch<TKey>>> Any<TKey>(PendingKeys<TKey> open, CancellationToken cancellation)
-        where TKey : notnull => To(AnyBroker(), open, ConnectionUse.Calls);
+        where TKey : notnull => RouteAllToBroker(PickAnyBroker(), open, ConnectionUse.Calls);
 
     /// <summary>The broker that accepts requests for the controller.</summary>
     public Task<IEnumerable<BrokerBatch<TKey>>> Controller<TKey>(PendingKeys<TKey> open, CancellationToken cancellation)
@@ -39,7 +39,7 @@ internal sealed class AdminRoutes(ClusterLink cluster)
             throw new IOException("The cluster has no controller now.");
         }
 
-        return To(cluster.View.ControllerId, open, ConnectionUse.Administration);
+        return RouteAllToBroker(cluster.View.ControllerId, open, ConnectionUse.Administration);
     }
 
     /// <summary>The broker that the entity itself names; any broker if that is null.</summary>
@@ -52,13 +52,13 @@ internal sealed class AdminRoutes(ClusterLink cluster)
             await cluster.RefreshAsync(cancellation).ConfigureAwait(false);
         }
 
-        var anyBroker = AnyBroker();
+        var anyBroker = PickAnyBroker();
         foreach (var (key, broker) in brokers.Where(entry => IsUnknownBroker(entry.Value)))
         {
-            open.GiveUp([key], ErrorCode.BrokerNotAvailable, $"Broker {broker} is not in the cluster now.");
+            open.FailPending([key], ErrorCode.BrokerNotAvailable, $"Broker {broker} is not in the cluster now.");
         }
 
-        return Shares(open.Open, key => brokers[key] ?? anyBroker);
+        return GroupByBroker(open.Open, key => brokers[key] ?? anyBroker);
     };
 
     /// <summary>The coordinator of a group or a transactional producer.</summary>
@@ -82,7 +82,7 @@ internal sealed class AdminRoutes(ClusterLink cluster)
             }
         }
 
-        return Shares(coordinatorByKey.Keys, key => coordinatorByKey[key]);
+        return GroupByBroker(coordinatorByKey.Keys, key => coordinatorByKey[key]);
     };
 
     /// <summary>The leader of a partition.</summary>
@@ -115,7 +115,7 @@ internal sealed class AdminRoutes(ClusterLink cluster)
             }
         }
 
-        return Shares(leaderByKey.Keys, key => leaderByKey[key]);
+        return GroupByBroker(leaderByKey.Keys, key => leaderByKey[key]);
     };
 
     /// <summary>Fetches the current metadata of topics. Never creates a topic.</summary>
@@ -130,26 +130,26 @@ internal sealed class AdminRoutes(ClusterLink cluster)
             Topics = names?.Select(name => new MetadataRequest.MetadataRequestTopic { Name = name }).ToList(),
         };
         using var response = await cluster.RequestAsync<MetadataResponse>(
-            AnyBroker(), ConnectionUse.Calls, ApiKey.Metadata, request, cancellation).ConfigureAwait(false);
+            PickAnyBroker(), ConnectionUse.Calls, ApiKey.Metadata, request, cancellation).ConfigureAwait(false);
         return response.Message.Topics.Where(topic => topic.Name is not null).ToDictionary(topic => topic.Name!);
     }
 
-    private static Task<IEnumerable<BrokerBatch<TKey>>> To<TKey>(int broker, PendingKeys<TKey> open, ConnectionUse use)
+    private static Task<IEnumerable<BrokerBatch<TKey>>> RouteAllToBroker<TKey>(int broker, PendingKeys<TKey> open, ConnectionUse use)
         where TKey : notnull => Task.FromResult<IEnumerable<BrokerBatch<TKey>>>([new BrokerBatch<TKey>(broker, open.Open, use)]);
 
-    private static IEnumerable<BrokerBatch<TKey>> Shares<TKey>(IEnumerable<TKey> keys, Func<TKey, int> brokerOf) =>
+    private static IEnumerable<BrokerBatch<TKey>> GroupByBroker<TKey>(IEnumerable<TKey> keys, Func<TKey, int> brokerOf) =>
         [.. keys.GroupBy(brokerOf).Select(ofBroker => new BrokerBatch<TKey>(ofBroker.Key, [.. ofBroker]))];
 
     private bool IsUnknownBroker(int? broker) => broker is { } id && !cluster.View.Brokers.ContainsKey(id);
 
-    private int AnyBroker() => cluster.CandidateBrokers().FirstOrDefault()?.Id ?? throw new IOException("No broker is known.");
+    private int PickAnyBroker() => cluster.GetCandidateBrokers().FirstOrDefault()?.Id ?? throw new IOException("No broker is known.");
 
     private async Task<List<FindCoordinatorResponse.Coordinator>> FindCoordinatorsAsync(
         CoordinatorKind kind, List<string> ids, CancellationToken cancellation)
     {
-        var broker = AnyBroker();
+        var broker = PickAnyBroker();
         var connection = await cluster.ConnectAsync(broker, ConnectionUse.Administration, cancellation).ConfigureAwait(false);
-        if (connection.VersionOf(ApiKey.FindCoordinator) >= FirstWithSeveralCoordinators)
+        if (connection.VersionOf(ApiKey.FindCoordinator) >= FirstVersionWithBatchedCoordinators)
         {
             var request = new FindCoordinatorRequest { KeyType = (sbyte)kind, CoordinatorKeys = ids };
             using var response = await connection.AskAsync<FindCoordinatorResponse>(

@@ -116,8 +116,8 @@ public static class ClusterAdministration
                         partition.LeaderId,
                         partition.LeaderEpoch,
                         partition.HighWatermark,
-                        partition.CurrentVoters.ConvertAll(ToReplica),
-                        partition.Observers.ConvertAll(ToReplica));
+                        partition.CurrentVoters.ConvertAll(ToQuorumReplica),
+                        partition.Observers.ConvertAll(ToQuorumReplica));
                     request.Settle("", partition.ErrorCode, partition.ErrorMessage, quorum);
                 },
                 cancellation);
@@ -212,16 +212,16 @@ public static class ClusterAdministration
         return new FeatureDescription(supported, finalized, epoch);
     }
 
-    private static QuorumReplica ToReplica(DescribeQuorumResponse.ReplicaState replica)
+    private static QuorumReplica ToQuorumReplica(DescribeQuorumResponse.ReplicaState replica)
     {
         long? logEndOffset = replica.LogEndOffset < 0 ? null : replica.LogEndOffset;
         return new QuorumReplica(
             replica.ReplicaId,
             replica.ReplicaDirectoryId,
             logEndOffset,
-            TimeOf(replica.LastFetchTimestamp),
-            TimeOf(replica.LastCaughtUpTimestamp));
+            ToTimestampOrNull(replica.LastFetchTimestamp),
+            ToTimestampOrNull(replica.LastCaughtUpTimestamp));
     }
 
-    private static DateTimeOffset? TimeOf(long milliseconds) => milliseconds < 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
+    private static DateTimeOffset? ToTimestampOrNull(long milliseconds) => milliseconds < 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
 }

@@ -50,7 +50,7 @@ public static class ConfigAdministration
                             new ConfigResource((ConfigResourceType)result.ResourceType, result.ResourceName),
                             result.ErrorCode,
                             result.ErrorMessage,
-                            result.Configs.ToDictionary(config => config.Name, ToEntry));
+                            result.Configs.ToDictionary(config => config.Name, ToConfigEntry));
                     }
                 },
                 cancellation);
@@ -134,7 +134,7 @@ public static class ConfigAdministration
         return new() { ResourceType = (sbyte)resource.Type, ResourceName = resource.Name, Configs = [.. configs] };
     }
 
-    private static ConfigEntry ToEntry(DescribeConfigsResponse.DescribeConfigsResourceResult config) => new(
+    private static ConfigEntry ToConfigEntry(DescribeConfigsResponse.DescribeConfigsResourceResult config) => new(
         config.Name,
         config.Value,
         (ConfigSource)config.ConfigSource,

@@ -10,13 +10,13 @@ internal static class ForkAdministration
     {
         /// <summary>Asks any broker, which may not know of a very recent cutover yet.</summary>
         public Task<Results<string, TopicForks>> DescribeForksAsync(IEnumerable<string> topics, CancellationToken cancellation) =>
-            DescribeAsync(admin, topics, topic => topic, admin.Calls.Routes.Any, cancellation);
+            ReadForksAsync(admin, topics, topic => topic, admin.Calls.Routes.Any, cancellation);
 
         /// <summary>Asks the leaders, which know the forks of all records that they have served.</summary>
         public Task<Results<TopicPartition, TopicForks>> DescribeForksAtLeadersAsync(
             IEnumerable<TopicPartition> partitions, CancellationToken cancellation)
         {
-            return DescribeAsync(admin, partitions, partition => partition.Topic, RouteToLeadersAsync, cancellation);
+            return ReadForksAsync(admin, partitions, partition => partition.Topic, RouteToLeadersAsync, cancellation);
 
             async Task<IEnumerable<BrokerBatch<TopicPartition>>> RouteToLeadersAsync(
                 PendingKeys<TopicPartition> pending, CancellationToken token)
@@ -28,7 +28,7 @@ internal static class ForkAdministration
         }
     }
 
-    private static Task<Results<TKey, TopicForks>> DescribeAsync<TKey>(
+    private static Task<Results<TKey, TopicForks>> ReadForksAsync<TKey>(
         AdminClient admin, IEnumerable<TKey> keys, Func<TKey, string> topicOf, AdminRoute<TKey> route, CancellationToken cancellation)
         where TKey : notnull => admin.Calls.ForEachAsync<TKey, TopicForks>(
         "read the forks of",

@@ -8,34 +8,34 @@ namespace Milena.Client;
 /// </summary>
 internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> request, bool includeAuthorizedOperations)
 {
-    private const string Dead = "Dead";
+    private const string DeadState = "Dead";
 
     /// <summary>The groups that none of the APIs tried so far has found.</summary>
-    private readonly List<string> _remaining = [.. request.Keys];
+    private readonly List<string> _remainingGroups = [.. request.Keys];
 
     public async Task DescribeAsync()
     {
-        await DescribeConsumersAsync().ConfigureAwait(false);
-        await DescribeClassicAsync().ConfigureAwait(false);
-        await DescribeSharesAsync().ConfigureAwait(false);
-        await DescribeStreamsAsync().ConfigureAwait(false);
-        foreach (var group in _remaining.ToList())
+        await DescribeConsumerGroupsAsync().ConfigureAwait(false);
+        await DescribeClassicGroupsAsync().ConfigureAwait(false);
+        await DescribeShareGroupsAsync().ConfigureAwait(false);
+        await DescribeStreamsGroupsAsync().ConfigureAwait(false);
+        foreach (var group in _remainingGroups.ToList())
         {
             request.Settle(group, ErrorCode.GroupIdNotFound, "There is no such group.", null!);
         }
     }
 
     /// <summary>Groups of the protocol of KIP-848.</summary>
-    private async Task DescribeConsumersAsync()
+    private async Task DescribeConsumerGroupsAsync()
     {
-        if (!IsNeeded(ApiKey.ConsumerGroupDescribe))
+        if (!ShouldTryApi(ApiKey.ConsumerGroupDescribe))
         {
             return;
         }
 
         var response = await request.RequestAsync(new ConsumerGroupDescribeRequest
         {
-            GroupIds = [.. _remaining],
+            GroupIds = [.. _remainingGroups],
             IncludeAuthorizedOperations = includeAuthorizedOperations
         }).ConfigureAwait(false);
         foreach (var group in response.Groups)
@@ -47,28 +47,28 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
                 member.ClientHost,
                 [.. member.Assignment.TopicPartitions.SelectMany(
                     topic => topic.Partitions.Select(partition => new TopicPartition(topic.TopicName, partition)))]));
-            Accept(group.ErrorCode, group.ErrorMessage, new GroupDescription(
+            CompleteGroupIfFound(group.ErrorCode, group.ErrorMessage, new GroupDescription(
                 group.GroupId, group.GroupState, "consumer", GroupMessages.ProtocolType, group.AssignorName, request.Broker, [.. members],
                 AuthorizedOperations.Of(group.AuthorizedOperations)));
         }
     }
 
-    private async Task DescribeClassicAsync()
+    private async Task DescribeClassicGroupsAsync()
     {
-        if (!IsNeeded(ApiKey.DescribeGroups))
+        if (!ShouldTryApi(ApiKey.DescribeGroups))
         {
             return;
         }
 
         var response = await request.RequestAsync(
-            new DescribeGroupsRequest { Groups = [.. _remaining], IncludeAuthorizedOperations = includeAuthorizedOperations }).ConfigureAwait(false);
+            new DescribeGroupsRequest { Groups = [.. _remainingGroups], IncludeAuthorizedOperations = includeAuthorizedOperations }).ConfigureAwait(false);
         foreach (var group in response.Groups)
         {
             // Before Kafka 4.0, a group that does not exist is reported as Dead.
-            var isMissing = group.ErrorCode == ErrorCode.None && group.GroupState == Dead;
+            var isMissing = group.ErrorCode == ErrorCode.None && group.GroupState == DeadState;
             var code = isMissing ? ErrorCode.GroupIdNotFound : group.ErrorCode;
             var members = group.Members.Select(member => DescribeClassicMember(member, group.ProtocolType));
-            Accept(code, group.ErrorMessage, new GroupDescription(
+            CompleteGroupIfFound(code, group.ErrorMessage, new GroupDescription(
                 group.GroupId, group.GroupState, "classic", group.ProtocolType, group.ProtocolData, request.Broker, [.. members],
                 AuthorizedOperations.Of(group.AuthorizedOperations)));
         }
@@ -79,12 +79,12 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
     {
         // The assignments of other protocols, such as that of Connect's workers, do not consist of partitions.
         var isConsumer = protocolType == GroupMessages.ProtocolType;
-        var partitions = isConsumer ? GroupMessages.PartitionsOf(member.MemberAssignment) : [];
+        var partitions = isConsumer ? GroupMessages.DecodeAssignment(member.MemberAssignment) : [];
 
         byte[]? userData = null;
         if (isConsumer && member.MemberMetadata.Length > 0)
         {
-            var subscription = GroupMessages.SubscriptionOf(member.MemberId, member.GroupInstanceId, member.MemberMetadata);
+            var subscription = GroupMessages.DecodeSubscription(member.MemberId, member.GroupInstanceId, member.MemberMetadata);
             userData = subscription.UserData?.ToArray();
         }
 
@@ -96,15 +96,15 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
     }
 
     /// <summary>Describes share groups (KIP-932).</summary>
-    private async Task DescribeSharesAsync()
+    private async Task DescribeShareGroupsAsync()
     {
-        if (!IsNeeded(ApiKey.ShareGroupDescribe))
+        if (!ShouldTryApi(ApiKey.ShareGroupDescribe))
         {
             return;
         }
 
         var response = await request.RequestAsync(
-            new ShareGroupDescribeRequest { GroupIds = [.. _remaining], IncludeAuthorizedOperations = includeAuthorizedOperations })
+            new ShareGroupDescribeRequest { GroupIds = [.. _remainingGroups], IncludeAuthorizedOperations = includeAuthorizedOperations })
             .ConfigureAwait(false);
         foreach (var group in response.Groups)
         {
@@ -115,23 +115,23 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
                 member.ClientHost,
                 [.. member.Assignment.TopicPartitions.SelectMany(
                     topic => topic.Partitions.Select(partition => new TopicPartition(topic.TopicName, partition)))]));
-            Accept(group.ErrorCode, group.ErrorMessage, new GroupDescription(
+            CompleteGroupIfFound(group.ErrorCode, group.ErrorMessage, new GroupDescription(
                 group.GroupId, group.GroupState, "share", "share", group.AssignorName, request.Broker, [.. members],
                 AuthorizedOperations.Of(group.AuthorizedOperations)));
         }
     }
 
     /// <summary>Kafka Streams applications (KIP-1071).</summary>
-    private async Task DescribeStreamsAsync()
+    private async Task DescribeStreamsGroupsAsync()
     {
-        if (!IsNeeded(ApiKey.StreamsGroupDescribe))
+        if (!ShouldTryApi(ApiKey.StreamsGroupDescribe))
         {
             return;
         }
 
         var response = await request.RequestAsync(new StreamsGroupDescribeRequest
         {
-            GroupIds = [.. _remaining],
+            GroupIds = [.. _remainingGroups],
             IncludeAuthorizedOperations = includeAuthorizedOperations
         }).ConfigureAwait(false);
         foreach (var group in response.Groups)
@@ -150,20 +150,20 @@ internal sealed class GroupDescriber(AdminRequest<string, GroupDescription> requ
 
             var members = group.Members.Select(member => new MemberDescription(
                 member.MemberId, member.InstanceId, member.ClientId, member.ClientHost, [.. member.Assignment.ActiveTasks.SelectMany(GetTaskPartitions)]));
-            Accept(group.ErrorCode, group.ErrorMessage, new GroupDescription(
+            CompleteGroupIfFound(group.ErrorCode, group.ErrorMessage, new GroupDescription(
                 group.GroupId, group.GroupState, "streams", "streams", "", request.Broker, [.. members],
                 AuthorizedOperations.Of(group.AuthorizedOperations)));
         }
     }
 
-    private bool IsNeeded(ApiKey key) => _remaining.Count > 0 && request.VersionOf(key) >= 0;
+    private bool ShouldTryApi(ApiKey key) => _remainingGroups.Count > 0 && request.VersionOf(key) >= 0;
 
-    private void Accept(ErrorCode code, string? message, GroupDescription group)
+    private void CompleteGroupIfFound(ErrorCode code, string? message, GroupDescription group)
     {
         // Both codes mean that the group has another type or does not exist. UNSUPPORTED_VERSION comes from brokers that have this type disabled.
         if (code is not (ErrorCode.GroupIdNotFound or ErrorCode.UnsupportedVersion))
         {
-            _remaining.Remove(group.Id);
+            _remainingGroups.Remove(group.Id);
             request.Settle(group.Id, code, message, group);
         }
     }

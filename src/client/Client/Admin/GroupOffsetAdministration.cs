@@ -7,9 +7,9 @@ namespace Milena.Client;
 public static class GroupOffsetAdministration
 {
     /// <summary>From this version on, OffsetFetch and OffsetCommit name topics by id alone.</summary>
-    private const short FirstWithTopicIds = 10;
+    private const short FirstVersionWithTopicIds = 10;
 
-    private const short FirstWithSeveralGroups = 8;
+    private const short FirstVersionWithBatchedGroups = 8;
 
     extension(AdminClient admin)
     {
@@ -31,9 +31,9 @@ public static class GroupOffsetAdministration
                 async request =>
                 {
                     var version = request.VersionOf(ApiKey.OffsetFetch);
-                    if (version < FirstWithSeveralGroups)
+                    if (version < FirstVersionWithBatchedGroups)
                     {
-                        await Task.WhenAll(request.Keys.Select(group => ListOneAsync(request, group, requireStable))).ConfigureAwait(false);
+                        await Task.WhenAll(request.Keys.Select(group => FetchSingleGroupOffsetsAsync(request, group, requireStable))).ConfigureAwait(false);
                         return;
                     }
 
@@ -43,9 +43,9 @@ public static class GroupOffsetAdministration
                         Groups = [.. request.Keys.Select(group => new OffsetFetchRequest.OffsetFetchRequestGroup { GroupId = group, Topics = null })],
                     }).ConfigureAwait(false);
                     Dictionary<Guid, string>? topicNames = null;
-                    if (version >= FirstWithTopicIds)
+                    if (version >= FirstVersionWithTopicIds)
                     {
-                        topicNames = await NamesAsync(admin, cancellation).ConfigureAwait(false);
+                        topicNames = await FetchTopicNamesByIdAsync(admin, cancellation).ConfigureAwait(false);
                     }
 
                     foreach (var group in response.Groups)
@@ -70,7 +70,7 @@ public static class GroupOffsetAdministration
                 $"change the offset of the group '{group}' in",
                 offsets.Keys,
                 admin.Calls.Routes.Coordinator<TopicPartition>(CoordinatorKind.Group, _ => group),
-                request => CommitAsync(admin, request, group, offsets, cancellation),
+                request => CommitOffsetsAsync(admin, request, group, offsets, cancellation),
                 cancellation).ConfigureAwait(false);
 
         /// <summary>Deletes a group's committed offsets for some partitions. The group must not be reading them.</summary>
@@ -152,7 +152,7 @@ public static class GroupOffsetAdministration
         return failedPartition?.ErrorCode ?? ErrorCode.None;
     }
 
-    private static async Task ListOneAsync(
+    private static async Task FetchSingleGroupOffsetsAsync(
         AdminRequest<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>> request, string group, bool requireStable)
     {
         var response = await request.RequestAsync(
@@ -180,19 +180,19 @@ public static class GroupOffsetAdministration
         request.Settle(group, firstError, null, offsets);
     }
 
-    private static async Task<Dictionary<Guid, string>> NamesAsync(AdminClient admin, CancellationToken cancellation)
+    private static async Task<Dictionary<Guid, string>> FetchTopicNamesByIdAsync(AdminClient admin, CancellationToken cancellation)
     {
         var topics = await admin.Calls.Routes.FindTopicsAsync(null, cancellation).ConfigureAwait(false);
         return topics.Values.ToDictionary(topic => topic.TopicId, topic => topic.Name!);
     }
 
-    private static async Task CommitAsync(
+    private static async Task CommitOffsetsAsync(
         AdminClient admin, AdminRequest<TopicPartition, bool> request, string group, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
         CancellationToken cancellation)
     {
         var topics = request.Keys.GroupBy(key => key.Topic).ToDictionary(topic => topic.Key, topic => topic.ToList());
         var ids = new Dictionary<string, Guid>();
-        if (request.VersionOf(ApiKey.OffsetCommit) >= FirstWithTopicIds)
+        if (request.VersionOf(ApiKey.OffsetCommit) >= FirstVersionWithTopicIds)
         {
             foreach (var (name, topic) in await admin.Calls.Routes.FindTopicsAsync(topics.Keys, cancellation).ConfigureAwait(false))
             {

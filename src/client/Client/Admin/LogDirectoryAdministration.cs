@@ -29,7 +29,7 @@ public static class LogDirectoryAdministration
             CancellationToken cancellation = default) =>
             await admin.Calls.ForEachAsync<int, IReadOnlyList<LogDirectory>>(
                 "list the log directories of broker",
-                brokers ?? await admin.Calls.BrokersAsync(cancellation).ConfigureAwait(false),
+                brokers ?? await admin.Calls.ListBrokersAsync(cancellation).ConfigureAwait(false),
                 admin.Calls.Routes.Broker<int>(broker => broker),
                 async request =>
                 {
@@ -42,7 +42,7 @@ public static class LogDirectoryAdministration
                                 Partitions = [.. topic.Select(partition => partition.Partition)]
                             }).ToList(),
                     }).ConfigureAwait(false);
-                    request.Settle(request.Broker, response.ErrorCode, null, [.. response.Results.Select(ToDirectory)]);
+                    request.Settle(request.Broker, response.ErrorCode, null, [.. response.Results.Select(ToLogDirectory)]);
                 },
                 cancellation).ConfigureAwait(false);
 
@@ -92,7 +92,7 @@ public static class LogDirectoryAdministration
         return new() { Path = directory.Key, Topics = [.. topics] };
     }
 
-    private static LogDirectory ToDirectory(DescribeLogDirsResponse.DescribeLogDirsResult directory)
+    private static LogDirectory ToLogDirectory(DescribeLogDirsResponse.DescribeLogDirsResult directory)
     {
         ErrorCode? error = directory.ErrorCode == ErrorCode.None ? null : directory.ErrorCode;
         long? totalBytes = directory.TotalBytes < 0 ? null : directory.TotalBytes;

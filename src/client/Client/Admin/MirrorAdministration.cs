@@ -8,10 +8,10 @@ namespace Milena.Client;
 /// <summary>Mirrors of other clusters. Only Milena has them: other clusters give <see cref="ErrorCode.UnsupportedVersion"/>.</summary>
 public static class MirrorAdministration
 {
-    private const string NoMirrors = "This cluster has no mirrors: it is not Milena, or an earlier version of it.";
+    private const string MirrorsUnsupportedMessage = "This cluster has no mirrors: it is not Milena, or an earlier version of it.";
 
     /// <summary>How long the other brokers are waited for, once one has responded.</summary>
-    private static readonly TimeSpan Stragglers = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan StragglerTimeout = TimeSpan.FromSeconds(3);
 
     extension(AdminClient admin)
     {
@@ -21,8 +21,8 @@ public static class MirrorAdministration
         public async Task<IReadOnlyList<MirrorDescription>> DescribeMirrorsAsync(string? name = null, CancellationToken cancellation = default)
         {
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            var brokers = await admin.Calls.BrokersAsync(cancellation).ConfigureAwait(false);
-            var requests = brokers.Select(broker => RequestAsync(admin, broker, name, timeout)).ToList();
+            var brokers = await admin.Calls.ListBrokersAsync(cancellation).ConfigureAwait(false);
+            var requests = brokers.Select(broker => DescribeMirrorsAtBrokerAsync(admin, broker, name, timeout)).ToList();
             await ((Task)Task.WhenAll(requests)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             cancellation.ThrowIfCancellationRequested();
 
@@ -41,7 +41,7 @@ public static class MirrorAdministration
             var existingMirrors = newestFirst.FirstOrDefault()?.Mirrors ?? [];
             var descriptions = existingMirrors
                 .OrderBy(mirror => mirror.Name, StringComparer.Ordinal)
-                .Select(mirror => Combine([.. reports[mirror.Name]]))
+                .Select(mirror => MergeBrokerReports([.. reports[mirror.Name]]))
                 .ToList();
             if (descriptions.Count == 0 && name is not null)
             {
@@ -56,31 +56,31 @@ public static class MirrorAdministration
         /// <returns>The topics of the source that the settings choose now.</returns>
         public Task<IReadOnlyList<string>> StartMirrorAsync(
             string name, IReadOnlyDictionary<string, string> settings, bool validateOnly = false, CancellationToken cancellation = default) =>
-            AlterAsync(admin, "start", MirrorAction.Start, name, null, validateOnly, request => request.Settings =
-                [.. settings.Select(setting => SettingOf(setting.Key, setting.Value))], cancellation);
+            AlterMirrorAsync(admin, "start", MirrorAction.Start, name, null, validateOnly, request => request.Settings =
+                [.. settings.Select(setting => CreateSetting(setting.Key, setting.Value))], cancellation);
 
         /// <summary>Changes settings of a mirror. A null value removes a setting. Topics that are mirrored already stay so.</summary>
         public Task ChangeMirrorAsync(
             string name, IReadOnlyDictionary<string, string?> settings, bool validateOnly = false, CancellationToken cancellation = default) =>
-            AlterAsync(admin, "change", MirrorAction.Change, name, null, validateOnly, request => request.Settings =
-                [.. settings.Select(setting => SettingOf(setting.Key, setting.Value))], cancellation);
+            AlterMirrorAsync(admin, "change", MirrorAction.Change, name, null, validateOnly, request => request.Settings =
+                [.. settings.Select(setting => CreateSetting(setting.Key, setting.Value))], cancellation);
 
         /// <summary>Stops copying until <see cref="ResumeMirrorAsync"/>.</summary>
         /// <param name="topics">Null for the whole mirror.</param>
         public Task PauseMirrorAsync(string name, IEnumerable<string>? topics = null, CancellationToken cancellation = default) =>
-            AlterAsync(admin, "pause", MirrorAction.Pause, name, topics, validateOnly: false, null, cancellation);
+            AlterMirrorAsync(admin, "pause", MirrorAction.Pause, name, topics, validateOnly: false, null, cancellation);
 
         /// <summary>Ends a pause. A named topic that was deleted in this cluster is mirrored again.</summary>
         /// <param name="topics">Null for the whole mirror.</param>
         public Task ResumeMirrorAsync(string name, IEnumerable<string>? topics = null, CancellationToken cancellation = default) =>
-            AlterAsync(admin, "resume", MirrorAction.Resume, name, topics, validateOnly: false, null, cancellation);
+            AlterMirrorAsync(admin, "resume", MirrorAction.Resume, name, topics, validateOnly: false, null, cancellation);
 
         /// <summary>Removes a mirror. Topics that were cut over remain, and can no longer fail back.</summary>
         /// <param name="deleteTopics">Deletes the topics that are not switched. Without it, such topics make the call fail.</param>
         /// <returns>The deleted topics.</returns>
         public Task<IReadOnlyList<string>> StopMirrorAsync(
             string name, bool deleteTopics = false, bool validateOnly = false, CancellationToken cancellation = default) =>
-            AlterAsync(admin, "stop", MirrorAction.Stop, name, null, validateOnly, request => request.IsFinal = deleteTopics, cancellation);
+            AlterMirrorAsync(admin, "stop", MirrorAction.Stop, name, null, validateOnly, request => request.IsFinal = deleteTopics, cancellation);
 
         /// <summary>Starts a cutover of several topics together. They end as switched, or as following with a note that says why.</summary>
         /// <param name="now">Switches with the records that are here, without asking the source.</param>
@@ -89,7 +89,7 @@ public static class MirrorAdministration
             string name, IEnumerable<string> topics, bool now, TimeSpan patience, bool validateOnly = false,
             CancellationToken cancellation = default)
         {
-            return AlterAsync(
+            return AlterMirrorAsync(
                 admin, "cut over topics of", MirrorAction.Switch, name, topics, validateOnly, Configure, cancellation);
 
             void Configure(AlterMirrorRequest request)
@@ -103,10 +103,10 @@ public static class MirrorAdministration
         /// <param name="finish">Also makes the topics read-only, and hands them back to the source once it has all records.</param>
         public Task ReturnMirrorTopicsAsync(
             string name, IEnumerable<string> topics, bool finish = false, bool validateOnly = false, CancellationToken cancellation = default) =>
-            AlterAsync(admin, "return topics of", MirrorAction.Return, name, topics, validateOnly, request => request.IsFinal = finish, cancellation);
+            AlterMirrorAsync(admin, "return topics of", MirrorAction.Return, name, topics, validateOnly, request => request.IsFinal = finish, cancellation);
     }
 
-    private static AlterMirrorRequest.Setting SettingOf(string name, string? value)
+    private static AlterMirrorRequest.Setting CreateSetting(string name, string? value)
     {
         if (Encoding.UTF8.GetByteCount(value ?? "") > short.MaxValue)
         {
@@ -118,7 +118,7 @@ public static class MirrorAdministration
         return new() { Name = name, Value = value };
     }
 
-    private static async Task<IReadOnlyList<string>> AlterAsync(
+    private static async Task<IReadOnlyList<string>> AlterMirrorAsync(
         AdminClient admin, string verb, MirrorAction action, string name, IEnumerable<string>? topics, bool validateOnly,
         Action<AlterMirrorRequest>? configureRequest, CancellationToken cancellation)
     {
@@ -131,7 +131,7 @@ public static class MirrorAdministration
             {
                 if (request.VersionOf(ApiKey.AlterMirror) < 0)
                 {
-                    request.Accepts(ErrorCode.UnsupportedVersion, NoMirrors);
+                    request.Accepts(ErrorCode.UnsupportedVersion, MirrorsUnsupportedMessage);
                     return;
                 }
 
@@ -152,7 +152,7 @@ public static class MirrorAdministration
         return results[name];
     }
 
-    private static async Task<DescribeMirrorsResponse> RequestAsync(AdminClient admin, int broker, string? name, CancellationTokenSource timeout)
+    private static async Task<DescribeMirrorsResponse> DescribeMirrorsAtBrokerAsync(AdminClient admin, int broker, string? name, CancellationTokenSource timeout)
     {
         var response = await admin.Calls.OnceAsync<DescribeMirrorsResponse>(
             "describe mirrors",
@@ -168,7 +168,7 @@ public static class MirrorAdministration
             {
                 if (request.VersionOf(ApiKey.DescribeMirrors) < 0)
                 {
-                    request.Accepts(ErrorCode.UnsupportedVersion, NoMirrors);
+                    request.Accepts(ErrorCode.UnsupportedVersion, MirrorsUnsupportedMessage);
                     return;
                 }
 
@@ -176,12 +176,12 @@ public static class MirrorAdministration
                 request.Settle("", response.ErrorCode, null, response);
             },
             timeout.Token).ConfigureAwait(false);
-        timeout.CancelAfter(Stragglers);
+        timeout.CancelAfter(StragglerTimeout);
         return response;
     }
 
     /// <param name="reports">The brokers' reports on one mirror, newest metadata first.</param>
-    private static MirrorDescription Combine(List<DescribeMirrorsResponse.DescribedMirror> reports)
+    private static MirrorDescription MergeBrokerReports(List<DescribeMirrorsResponse.DescribedMirror> reports)
     {
         var partitions = reports.SelectMany(report => report.Topics)
             .SelectMany(topic => topic.Partitions, (topic, partition) => (topic.TopicId, Partition: partition))
@@ -196,7 +196,7 @@ public static class MirrorAdministration
         var reportedRounds = reports.Find(report => report.Rounds.Count > 0)?.Rounds ?? [];
         var rounds = reportedRounds.ConvertAll(round => new MirrorRound(
             round.Kind,
-            Time(round.AgeMs),
+            ToDurationOrNull(round.AgeMs),
             round.Error,
             round.Notes.ConvertAll(note => new MirrorNote(note.Subject, note.Text, note.IsWarning))));
         return new MirrorDescription(newest.Name, settings, newest.SourceClusterId, newest.IsPaused, topics, rounds);
@@ -227,8 +227,8 @@ public static class MirrorAdministration
             sourceEndOffset,
             partition.EndOffset,
             partition.HasOpenTransaction,
-            Time(partition.HeardAgoMs),
-            Time(partition.CaughtUpAgoMs),
+            ToDurationOrNull(partition.HeardAgoMs),
+            ToDurationOrNull(partition.CaughtUpAgoMs),
             partition.Error,
             IsSealed: partition.SealedEpoch == topicEpoch)
         {
@@ -236,5 +236,5 @@ public static class MirrorAdministration
         };
     }
 
-    private static TimeSpan? Time(long ms) => ms < 0 ? null : TimeSpan.FromMilliseconds(ms);
+    private static TimeSpan? ToDurationOrNull(long ms) => ms < 0 ? null : TimeSpan.FromMilliseconds(ms);
 }

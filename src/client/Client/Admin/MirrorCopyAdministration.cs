@@ -27,9 +27,9 @@ internal sealed record ScramKeys(
 /// <summary>The calls with which a mirror copies offsets and users.</summary>
 internal static class MirrorCopyAdministration
 {
-    private const short FirstWithStableOffsets = 7;
-    private const short FirstWithSeveralGroups = 8;
-    private const short FirstWithTopicIds = 10;
+    private const short FirstVersionWithStableOffsets = 7;
+    private const short FirstVersionWithBatchedGroups = 8;
+    private const short FirstVersionWithTopicIds = 10;
 
     extension(AdminClient admin)
     {
@@ -51,7 +51,7 @@ internal static class MirrorCopyAdministration
                             {
                                 GroupId = group,
                                 IsShare = areShare,
-                                Changes = [.. (changesOf?.Invoke(group) ?? []).Select(ToWire)],
+                                Changes = [.. (changesOf?.Invoke(group) ?? []).Select(ToRequestChange)],
                             }),
                         ],
                     }).ConfigureAwait(false);
@@ -82,7 +82,7 @@ internal static class MirrorCopyAdministration
                     var response = await request.RequestAsync(query).ConfigureAwait(false);
 
                     Dictionary<Guid, string> topicNames = [];
-                    if (version >= FirstWithTopicIds)
+                    if (version >= FirstVersionWithTopicIds)
                     {
                         topicNames = topics.ToDictionary(topic => topicIds[topic.Key], topic => topic.Key);
                     }
@@ -134,8 +134,8 @@ internal static class MirrorCopyAdministration
     private static OffsetFetchRequest CreateOffsetFetchRequest(
         short version, string group, ILookup<string, int> topics, IReadOnlyDictionary<string, Guid> topicIds)
     {
-        var request = new OffsetFetchRequest { RequireStable = version >= FirstWithStableOffsets };
-        if (version < FirstWithSeveralGroups)
+        var request = new OffsetFetchRequest { RequireStable = version >= FirstVersionWithStableOffsets };
+        if (version < FirstVersionWithBatchedGroups)
         {
             var namedTopics = topics.Select(topic =>
                 new OffsetFetchRequest.OffsetFetchRequestTopic { Name = topic.Key, PartitionIndexes = [.. topic] });
@@ -193,7 +193,7 @@ internal static class MirrorCopyAdministration
         return new CommittedOffset(fetched.Offset, fetched.Metadata ?? "");
     }
 
-    private static CopyGroupOffsetsRequest.OffsetChange ToWire(MirroredOffsetChange change) => new()
+    private static CopyGroupOffsetsRequest.OffsetChange ToRequestChange(MirroredOffsetChange change) => new()
     {
         TopicId = change.Topic.Id,
         TopicEpoch = change.Topic.Epoch,

@@ -73,7 +73,7 @@ public static class PartitionAdministration
             await admin.Calls.ForEachAsync<TopicPartition, bool>(
                 "elect a leader of",
                 // With null in the request, the response would name none of those that succeeded.
-                partitions ?? await admin.Calls.PartitionsAsync(cancellation).ConfigureAwait(false),
+                partitions ?? await admin.Calls.ListPartitionsAsync(cancellation).ConfigureAwait(false),
                 admin.Calls.Routes.Controller,
                 async request =>
                 {

@@ -8,12 +8,12 @@ namespace Milena.Client;
 internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys, bool changes, Func<TKey, bool> isNew)
     where TKey : notnull
 {
-    private const string Unsure = " An earlier try of this call got no response, so that this may be its own effect.";
+    private const string UnknownOutcomeHint = " An earlier try of this call got no response, so that this may be its own effect.";
 
     // No key is added later, so the keys keep the caller's order. An OrderedDictionary would move all later keys at each removal.
-    private readonly Dictionary<TKey, (ErrorCode Code, string? Message)> _open =
+    private readonly Dictionary<TKey, (ErrorCode Code, string? Message)> _lastErrorByPendingKey =
         new(keys.Distinct().Select(key => KeyValuePair.Create(key, (ErrorCode.None, (string?)null))));
-    private readonly HashSet<TKey> _unsure = [];
+    private readonly HashSet<TKey> _keysWithUnknownOutcome = [];
 
     protected Lock Access { get; } = new();
 
@@ -25,29 +25,29 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
         {
             lock (Access)
             {
-                return [.. _open.Keys];
+                return [.. _lastErrorByPendingKey.Keys];
             }
         }
     }
 
     /// <summary>A request is about to be made for these entities.</summary>
-    public void Begin(IEnumerable<TKey> entities)
+    public void BeginAttempt(IEnumerable<TKey> entities)
     {
         lock (Access)
         {
-            foreach (var key in entities.Where(_open.ContainsKey))
+            foreach (var key in entities.Where(_lastErrorByPendingKey.ContainsKey))
             {
-                _open[key] = default;
+                _lastErrorByPendingKey[key] = default;
             }
         }
     }
 
     /// <summary>Call it after the response was read. Fails the entities that the response did not mention.</summary>
-    public void End(IEnumerable<TKey> entities, int broker)
+    public void EndAttempt(IEnumerable<TKey> entities, int broker)
     {
         // The query is deferred, and so runs under the lock.
-        var unmentioned = entities.Where(key => _open.TryGetValue(key, out var error) && error.Code == ErrorCode.None);
-        GiveUp(unmentioned, ErrorCode.UnknownServerError, $"Broker {broker} does not mention it in its response.");
+        var unmentioned = entities.Where(key => _lastErrorByPendingKey.TryGetValue(key, out var error) && error.Code == ErrorCode.None);
+        FailPending(unmentioned, ErrorCode.UnknownServerError, $"Broker {broker} does not mention it in its response.");
     }
 
     /// <summary>Records a broker's error for one entity. The entity fails, or stays open for a retry if the error is temporary.</summary>
@@ -55,24 +55,24 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
     {
         lock (Access)
         {
-            if (!_open.ContainsKey(key))
+            if (!_lastErrorByPendingKey.ContainsKey(key))
             {
                 return;
             }
 
             var isUnknownTopic = code is ErrorCode.UnknownTopicOrPartition or ErrorCode.UnknownTopicId;
             var isUnknownNewTopic = isUnknownTopic && isNew(key);
-            if (!IsTemporary(code) && !isUnknownNewTopic)
+            if (!IsTemporaryError(code) && !isUnknownNewTopic)
             {
-                Fail(key, code, message);
+                FailKey(key, code, message);
                 return;
             }
 
-            _open[key] = (code, message);
+            _lastErrorByPendingKey[key] = (code, message);
             if (changes && code == ErrorCode.RequestTimedOut)
             {
                 // The broker has started the operation, and may still complete it after the timeout.
-                _unsure.Add(key);
+                _keysWithUnknownOutcome.Add(key);
             }
         }
     }
@@ -83,12 +83,12 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
     {
         lock (Access)
         {
-            foreach (var key in entities.Where(_open.ContainsKey))
+            foreach (var key in entities.Where(_lastErrorByPendingKey.ContainsKey))
             {
-                _open[key] = (ErrorCode.NetworkException, reason);
+                _lastErrorByPendingKey[key] = (ErrorCode.NetworkException, reason);
                 if (changes && wasSent)
                 {
-                    _unsure.Add(key);
+                    _keysWithUnknownOutcome.Add(key);
                 }
             }
         }
@@ -96,31 +96,31 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
 
     /// <summary>Fails the given entities, if they are still open.</summary>
     /// <param name="code">Null to use the last temporary error of each entity.</param>
-    public void GiveUp(IEnumerable<TKey> entities, ErrorCode? code = null, string? message = null)
+    public void FailPending(IEnumerable<TKey> entities, ErrorCode? code = null, string? message = null)
     {
         lock (Access)
         {
-            foreach (var key in entities.Where(_open.ContainsKey).ToList())
+            foreach (var key in entities.Where(_lastErrorByPendingKey.ContainsKey).ToList())
             {
                 if (code is not null)
                 {
-                    Fail(key, code.Value, message);
+                    FailKey(key, code.Value, message);
                     continue;
                 }
 
-                var (lastCode, lastMessage) = _open[key];
+                var (lastCode, lastMessage) = _lastErrorByPendingKey[key];
                 var finalCode = lastCode == ErrorCode.None ? ErrorCode.RequestTimedOut : lastCode;
-                Fail(key, finalCode, lastMessage);
+                FailKey(key, finalCode, lastMessage);
             }
         }
     }
 
     /// <returns>False when the entity already has a response, or was not requested.</returns>
-    protected bool Close(TKey key) => _open.Remove(key);
+    protected bool TryRemovePending(TKey key) => _lastErrorByPendingKey.Remove(key);
 
-    private void Fail(TKey key, ErrorCode code, string? message)
+    private void FailKey(TKey key, ErrorCode code, string? message)
     {
-        _open.Remove(key);
+        _lastErrorByPendingKey.Remove(key);
         var name = key switch
         {
             "" => "",
@@ -128,7 +128,7 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
             _ => $" {key}",
         };
         var reason = string.IsNullOrEmpty(message) ? $"{code}." : message;
-        var hint = _unsure.Contains(key) ? Unsure : "";
+        var hint = _keysWithUnknownOutcome.Contains(key) ? UnknownOutcomeHint : "";
         Errors[key] = new ClientException(code, $"Cannot {action}{name}: {reason}{hint}");
     }
 
@@ -136,7 +136,7 @@ internal abstract class PendingKeys<TKey>(string action, IEnumerable<TKey> keys,
     /// The errors that admin calls retry. These are fewer than <see cref="Errors.IsRetriable"/>: an unknown topic, for example,
     /// is a final error here.
     /// </summary>
-    private static bool IsTemporary(ErrorCode code) => code is
+    private static bool IsTemporaryError(ErrorCode code) => code is
         ErrorCode.NotController or ErrorCode.NotCoordinator or ErrorCode.CoordinatorNotAvailable or ErrorCode.CoordinatorLoadInProgress
         or ErrorCode.NotLeaderOrFollower or ErrorCode.LeaderNotAvailable or ErrorCode.FencedLeaderEpoch or ErrorCode.UnknownLeaderEpoch
         or ErrorCode.OffsetNotAvailable
@@ -154,11 +154,11 @@ internal sealed class PendingKeys<TKey, TValue>(string action, IEnumerable<TKey>
     /// <summary>Only valid when nothing is open.</summary>
     public Results<TKey, TValue> Results => new(_values, Errors);
 
-    public void Done(TKey key, TValue value)
+    public void SetResult(TKey key, TValue value)
     {
         lock (Access)
         {
-            if (Close(key))
+            if (TryRemovePending(key))
             {
                 _values[key] = value;
             }

@@ -20,7 +20,7 @@ public sealed record QuotaEntity(string? User = null, string? ClientId = null, s
         }
     }
 
-    internal static QuotaEntity Of(IEnumerable<(string Type, string? Name)> parts)
+    internal static QuotaEntity FromParts(IEnumerable<(string Type, string? Name)> parts)
     {
         var names = parts.ToDictionary(part => part.Type, part => part.Name ?? Default);
         return new QuotaEntity(names.GetValueOrDefault("user"), names.GetValueOrDefault("client-id"), names.GetValueOrDefault("ip"));
@@ -60,7 +60,7 @@ public static class QuotaAdministration
                     foreach (var entry in response.Entries ?? [])
                     {
                         var parts = entry.Entity.Select(part => (part.EntityType, part.EntityName));
-                        quotas.Add(QuotaEntity.Of(parts), entry.Values.ToDictionary(quota => quota.Key, quota => quota.Value));
+                        quotas.Add(QuotaEntity.FromParts(parts), entry.Values.ToDictionary(quota => quota.Key, quota => quota.Value));
                     }
 
                     request.Settle("", response.ErrorCode, response.ErrorMessage, quotas);

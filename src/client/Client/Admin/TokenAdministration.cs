@@ -25,7 +25,7 @@ public static class TokenAdministration
                         OwnerPrincipalType = null,
                         OwnerPrincipalName = null,
                         MaxLifetimeMs = ToProtocolDuration(maxLifetime),
-                        Renewers = [.. (renewers ?? []).Select(NameOf).Select(name => new CreateDelegationTokenRequest.CreatableRenewers
+                        Renewers = [.. (renewers ?? []).Select(ParsePrincipal).Select(name => new CreateDelegationTokenRequest.CreatableRenewers
                         {
                             PrincipalType = name.Type,
                             PrincipalName = name.Name
@@ -96,7 +96,7 @@ public static class TokenAdministration
                 {
                     var response = await request.RequestAsync(new DescribeDelegationTokenRequest
                     {
-                        Owners = owners?.Select(NameOf)
+                        Owners = owners?.Select(ParsePrincipal)
                             .Select(name => new DescribeDelegationTokenRequest.DescribeDelegationTokenOwner
                             {
                                 PrincipalType = name.Type,
@@ -121,7 +121,7 @@ public static class TokenAdministration
         DateTimeOffset.FromUnixTimeMilliseconds(token.MaxTimestamp),
         [.. token.Renewers.Select(renewer => $"{renewer.PrincipalType}:{renewer.PrincipalName}")]);
 
-    private static (string Type, string Name) NameOf(string principal)
+    private static (string Type, string Name) ParsePrincipal(string principal)
     {
         if (!principal.StartsWith(UserPrefix, StringComparison.Ordinal))
         {

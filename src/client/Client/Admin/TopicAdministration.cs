@@ -9,7 +9,7 @@ public static class TopicAdministration
     private const int PartitionsPerResponse = 2000;
 
     /// <summary>From this version on, DeleteTopics requests have another layout, and may identify topics by id.</summary>
-    private const short DeletesByIds = 6;
+    private const short FirstDeleteVersionWithTopicIds = 6;
 
     extension(AdminClient admin)
     {
@@ -45,7 +45,7 @@ public static class TopicAdministration
         public async Task<Results<string, CreatedTopic>> CreateTopicsAsync(
             IEnumerable<NewTopic> topics, bool validateOnly = false, CancellationToken cancellation = default)
         {
-            var topicsByName = ByName(topics, topic => topic.Name);
+            var topicsByName = IndexByTopicName(topics, topic => topic.Name);
             var results = await admin.Calls.ForEachAsync<string, CreatedTopic>(
                 "create the topic",
                 topicsByName.Keys,
@@ -56,7 +56,7 @@ public static class TopicAdministration
                     {
                         TimeoutMs = request.TimeoutMs,
                         ValidateOnly = validateOnly,
-                        Topics = [.. request.Keys.Select(name => ToRequest(topicsByName[name]))],
+                        Topics = [.. request.Keys.Select(name => ToCreatableTopic(topicsByName[name]))],
                     }).ConfigureAwait(false);
                     foreach (var topic in response.Topics)
                     {
@@ -93,7 +93,7 @@ public static class TopicAdministration
                 admin.Calls.Routes.Controller,
                 async request =>
                 {
-                    if (request.VersionOf(ApiKey.DeleteTopics) < DeletesByIds)
+                    if (request.VersionOf(ApiKey.DeleteTopics) < FirstDeleteVersionWithTopicIds)
                     {
                         request.Settle(id, ErrorCode.UnsupportedVersion, "the cluster deletes topics by their names alone.", false);
                         return;
@@ -131,7 +131,7 @@ public static class TopicAdministration
                 async request =>
                 {
                     var deletion = new DeleteTopicsRequest { TimeoutMs = request.TimeoutMs, Topics = [], TopicNames = [] };
-                    if (request.VersionOf(ApiKey.DeleteTopics) >= DeletesByIds)
+                    if (request.VersionOf(ApiKey.DeleteTopics) >= FirstDeleteVersionWithTopicIds)
                     {
                         deletion.Topics.AddRange(
                             request.Keys.Select(name => new DeleteTopicsRequest.DeleteTopicState { Name = name }));
@@ -206,7 +206,7 @@ public static class TopicAdministration
         public async Task<Results<string>> CreatePartitionsAsync(
             IEnumerable<NewPartitions> partitions, bool validateOnly = false, CancellationToken cancellation = default)
         {
-            var requestsByTopic = ByName(partitions, topic => topic.Topic);
+            var requestsByTopic = IndexByTopicName(partitions, topic => topic.Topic);
             var results = await admin.Calls.ForEachAsync<string, bool>(
                 "add partitions to the topic",
                 requestsByTopic.Keys,
@@ -252,7 +252,7 @@ public static class TopicAdministration
         }
     }
 
-    private static Dictionary<string, T> ByName<T>(IEnumerable<T> entries, Func<T, string> nameOf)
+    private static Dictionary<string, T> IndexByTopicName<T>(IEnumerable<T> entries, Func<T, string> nameOf)
     {
         var byName = new Dictionary<string, T>();
         foreach (var entry in entries)
@@ -266,7 +266,7 @@ public static class TopicAdministration
         return byName;
     }
 
-    private static CreateTopicsRequest.CreatableTopic ToRequest(NewTopic topic)
+    private static CreateTopicsRequest.CreatableTopic ToCreatableTopic(NewTopic topic)
     {
         const short unspecified = -1;
         var creatable = new CreateTopicsRequest.CreatableTopic { Name = topic.Name, Assignments = [], Configs = [] };

@@ -72,7 +72,7 @@ public static class TransactionAdministration
                             state.ProducerId,
                             state.ProducerEpoch,
                             TimeSpan.FromMilliseconds(state.TransactionTimeoutMs),
-                            TimeOf(state.TransactionStartTimeMs),
+                            ToTimestampOrNull(state.TransactionStartTimeMs),
                             [.. partitions]);
                         request.Settle(state.TransactionalId, state.ErrorCode, null, description);
                     }
@@ -174,10 +174,10 @@ public static class TransactionAdministration
             producer.ProducerId,
             producer.ProducerEpoch,
             lastSequence,
-            TimeOf(producer.LastTimestamp),
+            ToTimestampOrNull(producer.LastTimestamp),
             coordinatorEpoch,
             transactionStart);
     }
 
-    private static DateTimeOffset? TimeOf(long milliseconds) => milliseconds < 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
+    private static DateTimeOffset? ToTimestampOrNull(long milliseconds) => milliseconds < 0 ? null : DateTimeOffset.FromUnixTimeMilliseconds(milliseconds);
 }

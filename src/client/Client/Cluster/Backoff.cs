@@ -7,7 +7,7 @@ internal sealed class Backoff(ClientOptions options)
     private const int MaxDoublings = 20;
 
     /// <param name="attempts">The number of failed attempts so far, at least 1.</param>
-    public TimeSpan After(int attempts)
+    public TimeSpan GetDelay(int attempts)
     {
         var doublings = Math.Min(attempts - 1, MaxDoublings);
         var delay = options.RetryBackoff * Math.Pow(2, doublings);
@@ -20,5 +20,5 @@ internal sealed class Backoff(ClientOptions options)
         return delay * jitterFactor;
     }
 
-    public Task WaitAsync(int attempts, CancellationToken cancellation) => Task.Delay(After(attempts), options.Time, cancellation);
+    public Task WaitAsync(int attempts, CancellationToken cancellation) => Task.Delay(GetDelay(attempts), options.Time, cancellation);
 }

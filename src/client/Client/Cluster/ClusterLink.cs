@@ -32,28 +32,28 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
     /// <summary>
     /// A known topic counts as deleted after it has been missing this long. A broker that has just started or was cut off may briefly not know it.
     /// </summary>
-    private static readonly TimeSpan DeletedAfter = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MissingTopicGracePeriod = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// The topics in use, and whether brokers may auto-create each. Once a topic was found, only a new use may create it again after its deletion.
     /// </summary>
-    private readonly ConcurrentDictionary<string, bool> _topics = new();
+    private readonly ConcurrentDictionary<string, bool> _autoCreateByTopic = new();
     private readonly Dictionary<(int Broker, ConnectionUse Use, int Lane), Task<IBrokerConnection>> _connections = [];
 
     /// <summary>
     /// Brokers whose last request failed. They are asked last, because an unreachable broker blocks a call for
     /// <see cref="ClientOptions.RequestTimeout"/>.
     /// </summary>
-    private readonly ConcurrentDictionary<int, bool> _silent = new();
+    private readonly ConcurrentDictionary<int, bool> _unresponsiveBrokers = new();
     private readonly CancellationTokenSource _closing = new();
     private readonly ILogger _logger = options.Logs.CreateLogger("Milena.Client");
     private readonly Lock _lock = new();
     private ClusterView _view = ClusterView.Empty;
-    private Task? _refreshing;
-    private bool _isRefreshingWhole;
+    private Task? _refreshTask;
+    private bool _isFullRefresh;
     private long _refreshedAt;
     private Outages? _outages;
-    private int _lanes;
+    private int _lastLaneId;
 
     public ClientOptions Options { get; } = options;
 
@@ -72,12 +72,12 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
     public bool IsStale => Options.Time.GetElapsedTime(Volatile.Read(ref _refreshedAt)) > Options.MetadataMaxAge;
 
     /// <summary>Another link to the same cluster over the same transport, with connections and metadata of its own.</summary>
-    public ClusterLink With(ClientOptions other) => new(transport, bootstrap, other) { OwnsTransport = false };
+    public ClusterLink WithOptions(ClientOptions other) => new(transport, bootstrap, other) { OwnsTransport = false };
 
     /// <summary>A topic with its partitions. The first use creates it, if the brokers auto-create topics.</summary>
     /// <exception cref="ClientException">There is no such topic, or no broker, within <see cref="ClientOptions.CallTimeout"/>.</exception>
     /// <param name="calledAt">When the call began, if it first had to wait for other calls. The timeout counts from then; null for now.</param>
-    public ValueTask<TopicView> TopicAsync(string topic, CancellationToken cancellation, long? calledAt = null)
+    public ValueTask<TopicView> GetTopicAsync(string topic, CancellationToken cancellation, long? calledAt = null)
     {
         if (View.Topics.TryGetValue(topic, out var cached))
         {
@@ -93,7 +93,7 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
     /// <exception cref="ClientException">
     /// There never was such a topic, or there is no broker, within <see cref="ClientOptions.CallTimeout"/>.
     /// </exception>
-    public ValueTask<TopicView?> TopicUnlessDeletedAsync(string topic, CancellationToken cancellation)
+    public ValueTask<TopicView?> GetTopicUnlessDeletedAsync(string topic, CancellationToken cancellation)
     {
         if (View.Topics.TryGetValue(topic, out var cached))
         {
@@ -105,14 +105,14 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
 
     /// <summary>A topic with its partitions. Never creates it.</summary>
     /// <exception cref="ClientException">There is no such topic, or no broker within <see cref="ClientOptions.CallTimeout"/>.</exception>
-    public async ValueTask<TopicView> ExistingTopicAsync(string topic, CancellationToken cancellation)
+    public async ValueTask<TopicView> GetExistingTopicAsync(string topic, CancellationToken cancellation)
     {
         if (View.Topics.TryGetValue(topic, out var known))
         {
             return known;
         }
 
-        var isAdded = _topics.TryAdd(topic, false);
+        var isAdded = _autoCreateByTopic.TryAdd(topic, false);
         if (await FindTopicAsync(topic, isNewUse: false, calledAt: null, cancellation, mayCreate: false).ConfigureAwait(false) is { } found)
         {
             return found;
@@ -120,18 +120,18 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
 
         if (isAdded)
         {
-            _topics.TryRemove(new KeyValuePair<string, bool>(topic, false));
+            _autoCreateByTopic.TryRemove(new KeyValuePair<string, bool>(topic, false));
         }
 
         throw new ClientException(ErrorCode.UnknownTopicOrPartition, $"The topic '{topic}' does not exist.");
     }
 
     /// <summary>Includes topics in <see cref="View"/> from the next refresh on, also topics that are created later.</summary>
-    public void Use(IEnumerable<string> topics)
+    public void TrackTopics(IEnumerable<string> topics)
     {
         foreach (var topic in topics)
         {
-            _topics.TryAdd(topic, true);
+            _autoCreateByTopic.TryAdd(topic, true);
         }
     }
 
@@ -149,7 +149,7 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
     /// Allocates a lane: a separate set of connections, so that one consumer's waiting requests do not block another's. End it with
     /// <see cref="CloseLaneAsync"/>.
     /// </summary>
-    public int OpenLane() => Interlocked.Increment(ref _lanes);
+    public int OpenLane() => Interlocked.Increment(ref _lastLaneId);
 
     /// <summary>Closes the connections that were opened for a lane; what still waits on them fails.</summary>
     public async Task CloseLaneAsync(int lane)
@@ -166,8 +166,8 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
 
         // Do not wait for connections that are still opening: to an unreachable machine, that takes until RequestTimeout.
         var connectionsByCompletion = connections.ToLookup(connection => connection.IsCompleted);
-        _ = CloseAsync(connectionsByCompletion[false]);
-        await CloseAsync(connectionsByCompletion[true]).ConfigureAwait(false);
+        _ = CloseConnectionsAsync(connectionsByCompletion[false]);
+        await CloseConnectionsAsync(connectionsByCompletion[true]).ConfigureAwait(false);
     }
 
     /// <summary>Refreshes the metadata of the topics in use. Concurrent calls share one request.</summary>
@@ -185,7 +185,7 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
         {
             var connection = await ConnectAsync(broker, use, cancellation, lane).ConfigureAwait(false);
             var response = await connection.AskAsync<T>(key, request, timeout ?? Options.RequestTimeout, cancellation).ConfigureAwait(false);
-            _silent.TryRemove(broker, out _);
+            _unresponsiveBrokers.TryRemove(broker, out _);
             return response;
         }
         catch (Exception e) when (Errors.IsLostConnection(e))
@@ -196,14 +196,14 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
     }
 
     /// <summary>Notes that a broker did not respond. Requests that any broker can serve then try it last.</summary>
-    public void MarkUnresponsive(int broker) => _silent[broker] = true;
+    public void MarkUnresponsive(int broker) => _unresponsiveBrokers[broker] = true;
 
     /// <summary>The known brokers in random order, those that did not respond last.</summary>
-    public IEnumerable<BrokerView> CandidateBrokers()
+    public IEnumerable<BrokerView> GetCandidateBrokers()
     {
         var known = View.Brokers.Values.ToArray();
         Random.Shared.Shuffle(known);
-        return known.OrderBy(broker => _silent.ContainsKey(broker.Id));
+        return known.OrderBy(broker => _unresponsiveBrokers.ContainsKey(broker.Id));
     }
 
     /// <summary>Asks any broker that responds.</summary>
@@ -213,7 +213,7 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
     {
         Exception? lastError = null;
         var allRefusedLogin = true;
-        foreach (var broker in CandidateBrokers().Concat(bootstrap))
+        foreach (var broker in GetCandidateBrokers().Concat(bootstrap))
         {
             try
             {
@@ -254,7 +254,7 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
             ObjectDisposedException.ThrowIf(_closing.IsCancellationRequested, typeof(MilenaClient));
             if (!_connections.TryGetValue(key, out connection) || !IsOpenOrOpening(connection))
             {
-                connection = OpenAsync(broker);
+                connection = OpenConnectionAsync(broker);
                 _connections[key] = connection;
             }
         }
@@ -276,7 +276,7 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
             connections = [.. _connections.Values];
         }
 
-        await CloseAsync(connections).ConfigureAwait(false);
+        await CloseConnectionsAsync(connections).ConfigureAwait(false);
         if (OwnsTransport)
         {
             await transport.DisposeAsync().ConfigureAwait(false);
@@ -293,7 +293,7 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
         return connection.IsCompletedSuccessfully && !connection.Result.IsClosed;
     }
 
-    private static async Task CloseAsync(IEnumerable<Task<IBrokerConnection>> connections)
+    private static async Task CloseConnectionsAsync(IEnumerable<Task<IBrokerConnection>> connections)
     {
         foreach (var connection in connections)
         {
@@ -309,7 +309,7 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
         }
     }
 
-    private Task<IBrokerConnection> OpenAsync(int broker)
+    private Task<IBrokerConnection> OpenConnectionAsync(int broker)
     {
         var address = View.Brokers.GetValueOrDefault(broker) ?? bootstrap.FirstOrDefault(view => view.Id == broker)
             ?? throw new IOException($"Broker {broker} is no part of the cluster now.");
@@ -336,9 +336,9 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
             ClientException problem;
             try
             {
-                if (isNewUse || !_topics.ContainsKey(topic))
+                if (isNewUse || !_autoCreateByTopic.ContainsKey(topic))
                 {
-                    _topics[topic] = mayCreate;
+                    _autoCreateByTopic[topic] = mayCreate;
                 }
 
                 await RefreshAsync(isFullRefresh: false, cancellation).ConfigureAwait(false);
@@ -362,7 +362,7 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
 
             if (!problem.IsRetriable || Options.Time.GetElapsedTime(start) >= Options.CallTimeout)
             {
-                _topics.TryRemove(topic, out _);
+                _autoCreateByTopic.TryRemove(topic, out _);
                 throw problem;
             }
 
@@ -371,9 +371,9 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
     }
 
     private bool IsConsideredDeleted(string topic, long missingSince) =>
-        _topics.TryGetValue(topic, out var mayAutoCreate)
+        _autoCreateByTopic.TryGetValue(topic, out var mayAutoCreate)
         && !mayAutoCreate
-        && Options.Time.GetElapsedTime(missingSince) >= DeletedAfter;
+        && Options.Time.GetElapsedTime(missingSince) >= MissingTopicGracePeriod;
 
     /// <param name="isFullRefresh">
     /// False requests only the topics that are not known yet. Otherwise an application with thousands of topics would fetch them
@@ -385,15 +385,15 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
         isFullRefresh |= View.Brokers.Count == 0;
         lock (_lock)
         {
-            var underWay = _refreshing is { IsCompleted: false } ? _refreshing : Task.CompletedTask;
-            var needsWiderRefresh = isFullRefresh && !_isRefreshingWhole;
+            var underWay = _refreshTask is { IsCompleted: false } ? _refreshTask : Task.CompletedTask;
+            var needsWiderRefresh = isFullRefresh && !_isFullRefresh;
             if (underWay.IsCompleted || needsWiderRefresh)
             {
-                _refreshing = FetchMetadataAsync(underWay, isFullRefresh);
-                _isRefreshingWhole = isFullRefresh;
+                _refreshTask = FetchMetadataAsync(underWay, isFullRefresh);
+                _isFullRefresh = isFullRefresh;
             }
 
-            refreshing = _refreshing!;
+            refreshing = _refreshTask!;
         }
 
         return refreshing.WaitAsync(cancellation);
@@ -403,12 +403,12 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
     private async Task FetchMetadataAsync(Task previousRefresh, bool isFullRefresh)
     {
         await previousRefresh.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        var topics = _topics.Where(topic => isFullRefresh || !View.Topics.ContainsKey(topic.Key));
-        var view = await ViewAsync([.. topics]).ConfigureAwait(false);
+        var topics = _autoCreateByTopic.Where(topic => isFullRefresh || !View.Topics.ContainsKey(topic.Key));
+        var view = await FetchClusterViewAsync([.. topics]).ConfigureAwait(false);
         foreach (var topic in view.Topics.Keys)
         {
             // The topic exists now. If it is deleted, later refreshes must not create it again.
-            _topics.TryUpdate(topic, newValue: false, comparisonValue: true);
+            _autoCreateByTopic.TryUpdate(topic, newValue: false, comparisonValue: true);
         }
 
         foreach (var (topic, problem) in view.Problems)
@@ -419,7 +419,7 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
             }
         }
 
-        view = view.KeepingNewer(View);
+        view = view.KeepNewerLeaders(View);
         if (isFullRefresh)
         {
             Volatile.Write(ref _view, view);
@@ -427,21 +427,21 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
         }
         else
         {
-            Volatile.Write(ref _view, View.With(view));
+            Volatile.Write(ref _view, View.MergeWith(view));
         }
     }
 
     /// <param name="topics">
     /// The topics, each with whether brokers may auto-create it. That flag applies to a whole request, so up to two requests are sent.
     /// </param>
-    private async Task<ClusterView> ViewAsync(KeyValuePair<string, bool>[] topics)
+    private async Task<ClusterView> FetchClusterViewAsync(KeyValuePair<string, bool>[] topics)
     {
         ClusterView? view = null;
         var namesByAutoCreate = topics.ToLookup(topic => topic.Value && Options.AllowTopicCreation, topic => topic.Key);
         foreach (var names in namesByAutoCreate.OrderBy(names => names.Key))
         {
             var partialView = await RequestMetadataAsync(names, mayCreate: names.Key).ConfigureAwait(false);
-            view = view?.With(partialView) ?? partialView;
+            view = view?.MergeWith(partialView) ?? partialView;
         }
 
         if (view is not null)
@@ -460,7 +460,7 @@ internal sealed partial class ClusterLink(ITransport transport, IReadOnlyList<Br
                 Topics = [.. names.Select(name => new MetadataRequest.MetadataRequestTopic { Name = name })]
             };
             using var response = await QueryAnyAsync<MetadataResponse>(ApiKey.Metadata, request, _closing.Token).ConfigureAwait(false);
-            return ClusterView.Of(response.Message);
+            return ClusterView.FromResponse(response.Message);
         }
     }
 

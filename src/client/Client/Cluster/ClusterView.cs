@@ -10,7 +10,7 @@ internal readonly record struct PartitionView(int Index, int Leader, int LeaderE
 
 internal sealed record TopicView(string Name, Guid Id, PartitionView[] Partitions)
 {
-    public TopicView KeepingNewer(TopicView earlier)
+    public TopicView KeepNewerLeaders(TopicView earlier)
     {
         return this with { Partitions = [.. Partitions.Select(PickHigherEpoch)] };
 
@@ -40,13 +40,13 @@ internal sealed record ClusterView(
     public static ClusterView Empty { get; } =
         new(FrozenDictionary<int, BrokerView>.Empty, FrozenDictionary<string, TopicView>.Empty, FrozenDictionary<string, ErrorCode>.Empty, -1);
 
-    public static ClusterView Of(MetadataResponse response)
+    public static ClusterView FromResponse(MetadataResponse response)
     {
         var brokers = response.Brokers.ToFrozenDictionary(
             broker => broker.NodeId, broker => new BrokerView(broker.NodeId, broker.Host, broker.Port, broker.Rack));
         var topics = response.Topics
             .Where(topic => topic.ErrorCode == ErrorCode.None && topic.Name is not null)
-            .ToFrozenDictionary(topic => topic.Name!, TopicOf);
+            .ToFrozenDictionary(topic => topic.Name!, ToTopicView);
         var errors = response.Topics
             .Where(topic => topic.ErrorCode != ErrorCode.None && topic.Name is not null)
             .ToFrozenDictionary(topic => topic.Name!, topic => topic.ErrorCode);
@@ -56,7 +56,7 @@ internal sealed record ClusterView(
     /// <summary>
     /// This view, but keeping partitions that have a higher leader epoch in the earlier view, because the responding broker may be behind.
     /// </summary>
-    public ClusterView KeepingNewer(ClusterView earlier)
+    public ClusterView KeepNewerLeaders(ClusterView earlier)
     {
         return this with { Topics = Topics.Values.ToFrozenDictionary(topic => topic.Name, MergeTopic) };
 
@@ -65,7 +65,7 @@ internal sealed record ClusterView(
             // A recreated topic has another id, and its epochs start over.
             if (earlier.Topics.TryGetValue(topic.Name, out var previous) && previous.Id == topic.Id)
             {
-                return topic.KeepingNewer(previous);
+                return topic.KeepNewerLeaders(previous);
             }
 
             return topic;
@@ -73,7 +73,7 @@ internal sealed record ClusterView(
     }
 
     /// <summary>This view, updated with a later view that covers only some topics.</summary>
-    public ClusterView With(ClusterView later) => later with
+    public ClusterView MergeWith(ClusterView later) => later with
     {
         Topics = Topics.Where(topic => !later.CoversTopic(topic.Key)).Concat(later.Topics).ToFrozenDictionary(),
         Problems = Problems.Where(topic => !later.CoversTopic(topic.Key)).Concat(later.Problems).ToFrozenDictionary(),
@@ -81,7 +81,7 @@ internal sealed record ClusterView(
 
     private bool CoversTopic(string topic) => Topics.ContainsKey(topic) || Problems.ContainsKey(topic);
 
-    private static TopicView TopicOf(MetadataResponse.MetadataResponseTopic topic) => new(
+    private static TopicView ToTopicView(MetadataResponse.MetadataResponseTopic topic) => new(
         topic.Name!,
         topic.TopicId,
         [.. topic.Partitions.OrderBy(partition => partition.PartitionIndex)

@@ -10,13 +10,13 @@ namespace Milena.Client;
 /// </remarks>
 internal sealed partial class Outages(Func<ClusterView> view, IReadOnlyList<BrokerView> bootstrap, TimeProvider time, ILogger logger)
 {
-    private const int Bootstrap = -1;
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
+    private const int BootstrapBrokerId = -1;
+    private static readonly TimeSpan WarningDelay = TimeSpan.FromSeconds(1);
 
     private readonly Lock _lock = new();
 
     /// <summary>By broker id. The message is null until it is logged.</summary>
-    private readonly Dictionary<int, (long Since, string? Message)> _away = [];
+    private readonly Dictionary<int, (long Since, string? Message)> _outagesByBroker = [];
 
     /// <summary>Why the client reaches no broker at all; null while it may reach one.</summary>
     public string? OfAll
@@ -26,8 +26,8 @@ internal sealed partial class Outages(Func<ClusterView> view, IReadOnlyList<Brok
             lock (_lock)
             {
                 var knownBrokers = view().Brokers;
-                IEnumerable<int> brokers = knownBrokers.Count > 0 ? knownBrokers.Keys : [Bootstrap];
-                var messages = brokers.Select(broker => _away.GetValueOrDefault(broker).Message).ToList();
+                IEnumerable<int> brokers = knownBrokers.Count > 0 ? knownBrokers.Keys : [BootstrapBrokerId];
+                var messages = brokers.Select(broker => _outagesByBroker.GetValueOrDefault(broker).Message).ToList();
                 return messages.Contains(null) ? null : string.Join(" ", messages);
             }
         }
@@ -37,7 +37,7 @@ internal sealed partial class Outages(Func<ClusterView> view, IReadOnlyList<Brok
     public async Task WatchAsync(BrokerView broker, Task connecting, CancellationToken closing)
     {
         var startedAt = time.GetTimestamp();
-        await connecting.WaitAsync(Timeout, time, closing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await connecting.WaitAsync(WarningDelay, time, closing).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (closing.IsCancellationRequested)
         {
             return;
@@ -69,21 +69,21 @@ internal sealed partial class Outages(Func<ClusterView> view, IReadOnlyList<Brok
                 return;
             }
 
-            var id = Math.Max(broker.Id, Bootstrap);
-            var outage = _away.GetValueOrDefault(id, (Since: startedAt, Message: null));
-            var isWarningDue = isOverdue || time.GetElapsedTime(outage.Since) >= Timeout;
+            var id = Math.Max(broker.Id, BootstrapBrokerId);
+            var outage = _outagesByBroker.GetValueOrDefault(id, (Since: startedAt, Message: null));
+            var isWarningDue = isOverdue || time.GetElapsedTime(outage.Since) >= WarningDelay;
             if (outage.Message is null && isWarningDue)
             {
                 var summary = id switch
                 {
-                    Bootstrap => $"No broker responds at {string.Join(", ", bootstrap.Select(AddressOf))}",
-                    _ => $"Broker {id} does not respond at {AddressOf(broker)}",
+                    BootstrapBrokerId => $"No broker responds at {string.Join(", ", bootstrap.Select(FormatAddress))}",
+                    _ => $"Broker {id} does not respond at {FormatAddress(broker)}",
                 };
                 outage.Message = $"{summary}: {reason.TrimEnd('.')}.";
                 Away(logger, outage.Message);
             }
 
-            _away[id] = outage;
+            _outagesByBroker[id] = outage;
         }
     }
 
@@ -91,16 +91,16 @@ internal sealed partial class Outages(Func<ClusterView> view, IReadOnlyList<Brok
     {
         lock (_lock)
         {
-            if (_away.Remove(Math.Max(broker.Id, Bootstrap), out var outage) && outage.Message is not null)
+            if (_outagesByBroker.Remove(Math.Max(broker.Id, BootstrapBrokerId), out var outage) && outage.Message is not null)
             {
-                var address = AddressOf(broker);
+                var address = FormatAddress(broker);
                 var seconds = time.GetElapsedTime(outage.Since).TotalSeconds;
                 Back(logger, address, seconds);
             }
         }
     }
 
-    private static string AddressOf(BrokerView broker) => $"{broker.Host}:{broker.Port}";
+    private static string FormatAddress(BrokerView broker) => $"{broker.Host}:{broker.Port}";
 
     [LoggerMessage(Level = LogLevel.Warning, Message = "{Reason} The client goes on trying")]
     private static partial void Away(ILogger logger, string reason);

@@ -8,7 +8,7 @@ internal sealed class BatchConsumer(ClusterLink cluster, ConsumerOptions options
 {
     private readonly ConsumerCore _core = new(cluster, group: null, options);
     private TopicPartition _partition;
-    private FetchedRecords? _current;
+    private FetchedRecords? _currentFetch;
 
     /// <summary>The offset after the last batch that was returned, or to which the position was reset; -1 while that is unknown.</summary>
     public long Position => _core.Fetcher.Find(_partition)?.ReturnedOffset ?? -1;
@@ -18,8 +18,8 @@ internal sealed class BatchConsumer(ClusterLink cluster, ConsumerOptions options
     {
         Unassign();
         _partition = partition;
-        cluster.Use([partition.Topic]);
-        _core.Fetcher.Set([PartitionPosition.At(partition, new CommittedOffset(offset))]);
+        cluster.TrackTopics([partition.Topic]);
+        _core.Fetcher.SetPositions([PartitionPosition.At(partition, new CommittedOffset(offset))]);
     }
 
     /// <summary>Waits for a batch, or for anything else that may have moved <see cref="Position"/>.</summary>
@@ -45,11 +45,11 @@ internal sealed class BatchConsumer(ClusterLink cluster, ConsumerOptions options
                 {
                     current.Position.ReturnedOffset = header.NextOffset;
                     current.Position.ReturnedEpoch = current.LeaderEpoch;
-                    current.Position.Processed();
+                    current.Position.MarkProcessed();
                     return (header, records);
                 }
 
-                Leave();
+                ReleaseCurrentFetch();
             }
 
             if (hasWaited)
@@ -69,22 +69,22 @@ internal sealed class BatchConsumer(ClusterLink cluster, ConsumerOptions options
 
     private FetchedRecords? GetOrTakeFetch()
     {
-        _current ??= _core.Fetcher.Take(tellsFailures: true);
-        return _current;
+        _currentFetch ??= _core.Fetcher.Take(tellsFailures: true);
+        return _currentFetch;
     }
 
     private void Unassign()
     {
         _core.Fetcher.Drop([.. _core.Fetcher.Positions.Select(position => position.Partition)]);
-        Leave();
+        ReleaseCurrentFetch();
     }
 
-    private void Leave()
+    private void ReleaseCurrentFetch()
     {
-        if (_current is { } current)
+        if (_currentFetch is { } current)
         {
-            _current = null;
-            _core.Fetcher.Done(current);
+            _currentFetch = null;
+            _core.Fetcher.ReleaseRecords(current);
         }
     }
 }

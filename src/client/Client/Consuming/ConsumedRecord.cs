@@ -63,7 +63,7 @@ public sealed record ConsumedRecord<TKey, TValue>(
 
 internal static class RecordHeaders
 {
-    public static IReadOnlyList<KeyValuePair<string, byte[]?>> Of(in RecordView record)
+    public static IReadOnlyList<KeyValuePair<string, byte[]?>> CopyFrom(in RecordView record)
     {
         if (record.HeaderCount == 0)
         {

@@ -15,17 +15,17 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     private readonly ConsumerOptions _options;
     private readonly FetchedRecordReader<TKey, TValue> _decoder;
     private readonly ConsumerCore _core;
-    private readonly RecordFunc<ConsumedRecord<TKey, TValue>> _read;
+    private readonly RecordFunc<ConsumedRecord<TKey, TValue>> _decodeRecord;
 
     /// <summary>The partitions of the records that were returned to the application and do not count as processed yet.</summary>
-    private readonly List<PartitionPosition> _delivered = [];
-    private FetchedRecords? _current;
+    private readonly List<PartitionPosition> _unprocessedPositions = [];
+    private FetchedRecords? _currentFetch;
 
     /// <summary>The task that the next record waits for: a serde must fetch something, such as a schema, before it can read the record.</summary>
-    private Task? _preparing;
+    private Task? _serdePreparation;
 
     /// <summary>The error that the next call must throw, unless the partition was repositioned or revoked by then.</summary>
-    private (UnreadableRecordException Error, PartitionPosition? Position)? _unreadable;
+    private (UnreadableRecordException Error, PartitionPosition? Position)? _deferredError;
 
     internal Consumer(ClusterLink cluster, string? group, ConsumerOptions options, ISerde<TKey> keys, ISerde<TValue> values)
     {
@@ -33,7 +33,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         _options = options;
         _decoder = new FetchedRecordReader<TKey, TValue>(keys, values);
         _core = new ConsumerCore(cluster, group, options);
-        _read = Read;
+        _decodeRecord = DecodeRecord;
     }
 
     /// <summary>The partitions that this consumer reads now.</summary>
@@ -93,8 +93,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     {
         _core.ThrowIfSubscribed();
         _core.Fetcher.Drop([.. Assignment.Except(offsets.Keys)]);
-        _cluster.Use(offsets.Keys.Select(partition => partition.Topic));
-        _core.Fetcher.Set(offsets.Select(offset => PartitionPosition.At(offset.Key, new CommittedOffset(offset.Value))));
+        _cluster.TrackTopics(offsets.Keys.Select(partition => partition.Topic));
+        _core.Fetcher.SetPositions(offsets.Select(offset => PartitionPosition.At(offset.Key, new CommittedOffset(offset.Value))));
     }
 
     /// <summary>Reads these partitions too.</summary>
@@ -103,8 +103,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     {
         _core.ThrowIfSubscribed();
         var added = partitions.Except(Assignment).ToList();
-        _cluster.Use(added.Select(partition => partition.Topic));
-        _core.Fetcher.Set(added.Select(_core.Rebalancer.NewPosition));
+        _cluster.TrackTopics(added.Select(partition => partition.Topic));
+        _core.Fetcher.SetPositions(added.Select(_core.Rebalancer.CreateInitialPosition));
     }
 
     /// <summary>Stops reading these partitions, and continues with the others.</summary>
@@ -123,12 +123,12 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     public ValueTask<ConsumedRecord<TKey, TValue>> NextAsync(CancellationToken cancellation = default)
     {
         _core.Polls.Reads++;
-        _preparing = null;
+        _serdePreparation = null;
         MarkProcessed();
 
         // Fast path: most calls find a record that is already fetched.
         var canReadNow = !cancellation.IsCancellationRequested && !_core.NeedsStep && !_core.IsClosing;
-        if (canReadNow && TryNext(out var record))
+        if (canReadNow && TryReadNextRecord(out var record))
         {
             return new ValueTask<ConsumedRecord<TKey, TValue>>(record);
         }
@@ -144,7 +144,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     /// </exception>
     /// <exception cref="ClientException">A partition or the group has an error that stops reading.</exception>
     public async ValueTask<IReadOnlyList<ConsumedRecord<TKey, TValue>>> NextBatchAsync(CancellationToken cancellation = default) =>
-        BatchFrom(await NextAsync(cancellation).ConfigureAwait(ServiceThreads.IsCurrent));
+        ReadBatchStartingWith(await NextAsync(cancellation).ConfigureAwait(ServiceThreads.IsCurrent));
 
     /// <summary>
     /// As <see cref="NextBatchAsync"/>, but returns no records when a broker has responded without any. The positions may have moved all the same:
@@ -153,16 +153,16 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     internal async ValueTask<IReadOnlyList<ConsumedRecord<TKey, TValue>>> PollAsync(CancellationToken cancellation)
     {
         _core.Polls.Reads++;
-        _preparing = null;
+        _serdePreparation = null;
         var first = await WaitForNextAsync(mayEndEmpty: true, cancellation).ConfigureAwait(ServiceThreads.IsCurrent);
-        return first is null ? [] : BatchFrom(first);
+        return first is null ? [] : ReadBatchStartingWith(first);
     }
 
     /// <summary>Continues the last read with what remains of its partition's fetch, without serdes and without an object for each record.</summary>
     /// <exception cref="UnreadableRecordException">A batch is damaged.</exception>
     internal void VisitRemaining(Func<TopicPartition, RecordVisitor> visitorOf)
     {
-        if (_current is not { } current || _unreadable is not null || _preparing is not null)
+        if (_currentFetch is not { } current || _deferredError is not null || _serdePreparation is not null)
         {
             return;
         }
@@ -170,12 +170,12 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         var visit = visitorOf(current.Position.Partition);
         RecordFunc<bool> read = (in header, in record, _) =>
         {
-            visit(record, FetchedRecordReader<TKey, TValue>.TimestampMsOf(header, record));
+            visit(record, FetchedRecordReader<TKey, TValue>.GetTimestampMs(header, record));
             return true;
         };
         while (current.Position is { IsDropped: false, IsPaused: false })
         {
-            if (!TryRead(current, read, out _))
+            if (!TryReadFromFetch(current, read, out _))
             {
                 return;
             }
@@ -200,26 +200,26 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     /// <summary>Ends the current or the next wait of <see cref="IdleAsync"/>.</summary>
     internal void Wake() => _core.WakeReader();
 
-    private List<ConsumedRecord<TKey, TValue>> BatchFrom(ConsumedRecord<TKey, TValue> first)
+    private List<ConsumedRecord<TKey, TValue>> ReadBatchStartingWith(ConsumedRecord<TKey, TValue> first)
     {
         List<ConsumedRecord<TKey, TValue>> batch = [first];
         var maxBytes = _core.Fetcher.Memory?.MaxBatchBytes ?? long.MaxValue;
-        var spareBytes = maxBytes - (_current?.LastRecordBytes ?? 0);
+        var spareBytes = maxBytes - (_currentFetch?.LastRecordBytes ?? 0);
         try
         {
             // Partition errors are left for the next call. Throwing one now would lose the records in this batch, which count as
             // processed at the next call.
-            while (spareBytes > 0 && batch.TryEnsureCapacity(_options.MaxBatchRecords) && TryNext(out var record, isFirst: false))
+            while (spareBytes > 0 && batch.TryEnsureCapacity(_options.MaxBatchRecords) && TryReadNextRecord(out var record, isFirst: false))
             {
                 batch.Add(record);
-                spareBytes -= _current?.LastRecordBytes ?? 0;
+                spareBytes -= _currentFetch?.LastRecordBytes ?? 0;
             }
         }
         catch (UnreadableRecordException e)
         {
             // Return the records read so far, and throw in the next call. Until then, no commit may pass the unreadable record.
-            _unreadable = (e, _current?.Position ?? _core.Fetcher.Find(e.Partition));
-            _current?.Position.ReturnedOffset = e.Offset;
+            _deferredError = (e, _currentFetch?.Position ?? _core.Fetcher.Find(e.Partition));
+            _currentFetch?.Position.ReturnedOffset = e.Offset;
         }
         catch (Exception e) when (Causes.IsOutOfMemory(e) || e.InnerException is MemoryLimitException)
         {
@@ -266,17 +266,17 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         if (_core.IsClosing)
         {
             // The processing of the last record may have failed, so it must be read again.
-            return _core.Commits.Committable(position.Partition, position.ProcessedOffset, position.ProcessedEpoch);
+            return _core.Commits.GetCommittableOffset(position.Partition, position.ProcessedOffset, position.ProcessedEpoch);
         }
 
-        return _core.Commits.Committable(position.Partition, position.ReturnedOffset, position.ReturnedEpoch);
+        return _core.Commits.GetCommittableOffset(position.Partition, position.ReturnedOffset, position.ReturnedEpoch);
     }
 
     /// <summary>Adds the positions after all records that were read to a transaction.</summary>
     /// <param name="begun">When the transaction began, from <see cref="System.Diagnostics.Stopwatch.GetTimestamp"/>.</param>
     internal async Task AddToTransactionAsync(TransactionalId id, Transaction transaction, long begun, CancellationToken cancellation)
     {
-        if (_core.Commits.RevokedSince(begun) is { } lost)
+        if (_core.Commits.FindRevokedSince(begun) is { } lost)
         {
             var error = new CommitFailedException(
                 ErrorCode.IllegalGeneration,
@@ -324,7 +324,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     /// <exception cref="ClientException">The group does not respond, or refuses.</exception>
     public async Task<IReadOnlyDictionary<TopicPartition, CommittedOffset>> CommittedAsync(
         IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation = default) =>
-        await _core.Commits.CommittedAsync(partitions, cancellation).ConfigureAwait(false);
+        await _core.Commits.FetchCommittedOffsetsAsync(partitions, cancellation).ConfigureAwait(false);
 
     /// <summary>Continues at an offset of a partition that this consumer reads.</summary>
     /// <param name="leaderEpoch">
@@ -333,23 +333,23 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     public void Seek(TopicPartition partition, long offset, int leaderEpoch = -1)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offset);
-        Move([partition], _ => PartitionPosition.At(partition, new CommittedOffset(offset, LeaderEpoch: leaderEpoch)));
+        SeekPartitions([partition], _ => PartitionPosition.At(partition, new CommittedOffset(offset, LeaderEpoch: leaderEpoch)));
     }
 
     /// <summary>Seeks to the first available record. Applies to all partitions if none are given.</summary>
     /// <remarks>Before a subscription has its first assignment, "all partitions" means the partitions of that assignment.</remarks>
     public void SeekToBeginning(params IEnumerable<TopicPartition> partitions) =>
-        Move(partitions, partition => PartitionPosition.At(partition, OffsetQuery.Start));
+        SeekPartitions(partitions, partition => PartitionPosition.At(partition, OffsetQuery.Start));
 
     /// <summary>Seeks to the end, so that only new records are read. Applies to all partitions if none are given.</summary>
     /// <inheritdoc cref="SeekToBeginning" path="/remarks"/>
     public void SeekToEnd(params IEnumerable<TopicPartition> partitions) =>
-        Move(partitions, partition => PartitionPosition.At(partition, OffsetQuery.End));
+        SeekPartitions(partitions, partition => PartitionPosition.At(partition, OffsetQuery.End));
 
     /// <summary>Seeks to the first record at or after a time, or to the end if there is none. Applies to all partitions if none are given.</summary>
     /// <inheritdoc cref="SeekToBeginning" path="/remarks"/>
     public void SeekToTime(DateTimeOffset time, params IEnumerable<TopicPartition> partitions) =>
-        Move(partitions, partition => PartitionPosition.At(partition, Math.Max(0, time.ToUnixTimeMilliseconds())));
+        SeekPartitions(partitions, partition => PartitionPosition.At(partition, Math.Max(0, time.ToUnixTimeMilliseconds())));
 
     /// <summary>Returns no records of these partitions until <see cref="Resume"/>. They stay assigned, and their fetched records are kept.</summary>
     public void Pause(params IEnumerable<TopicPartition> partitions) => SetPaused(partitions, isPaused: true);
@@ -363,26 +363,26 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     /// </summary>
     public long? Position(TopicPartition partition)
     {
-        var offset = Find(partition).ReturnedOffset;
+        var offset = GetAssignedPosition(partition).ReturnedOffset;
         return offset >= 0 ? offset : null;
     }
 
     /// <summary>
     /// How many offsets lie between the next record and the end of the partition, as of the last response; null before there is one.
     /// </summary>
-    public long? Lag(TopicPartition partition) => Find(partition).Lag;
+    public long? Lag(TopicPartition partition) => GetAssignedPosition(partition).Lag;
 
     /// <summary>The offset of the first record of each partition, whether this consumer reads it or not.</summary>
     /// <exception cref="ClientException">A partition is refused, or its leader does not respond in time.</exception>
     public Task<IReadOnlyDictionary<TopicPartition, long>> BeginningOffsetsAsync(
         IEnumerable<TopicPartition> partitions, CancellationToken cancellation = default) =>
-        OffsetsAsync(partitions, OffsetQuery.Start, _options.ReadCommitted, cancellation);
+        QueryOffsetsAsync(partitions, OffsetQuery.Start, _options.ReadCommitted, cancellation);
 
     /// <summary>The end offset of each partition. For a read-committed consumer, this is the last stable offset.</summary>
     /// <exception cref="ClientException">A partition is refused, or its leader does not respond in time.</exception>
     public Task<IReadOnlyDictionary<TopicPartition, long>> EndOffsetsAsync(
         IEnumerable<TopicPartition> partitions, CancellationToken cancellation = default) =>
-        OffsetsAsync(partitions, OffsetQuery.End, _options.ReadCommitted, cancellation);
+        QueryOffsetsAsync(partitions, OffsetQuery.End, _options.ReadCommitted, cancellation);
 
     /// <summary>For each partition, the first record whose timestamp is at or after the given time.</summary>
     /// <returns>Without partitions that have no such record.</returns>
@@ -394,7 +394,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         var found = await OffsetQuery.QueryAllAsync(_cluster, timestamps, _options.ReadCommitted, cancellation).ConfigureAwait(false);
         return found.Where(pair => pair.Value.Offset >= 0)
             .ToDictionary(pair => pair.Key,
-                pair => new TimedOffset(pair.Value.Offset, FetchedRecordReader<TKey, TValue>.TimeOf(pair.Value.Timestamp)));
+                pair => new TimedOffset(pair.Value.Offset, FetchedRecordReader<TKey, TValue>.ToDateTime(pair.Value.Timestamp)));
     }
 
     /// <summary>Commits the processed records if auto-commit is on, and leaves the group.</summary>
@@ -404,7 +404,7 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
     /// </remarks>
     public ValueTask DisposeAsync()
     {
-        _current?.RecordConsumed();
+        _currentFetch?.RecordConsumed();
         return _core.DisposeAsync();
     }
 
@@ -415,9 +415,9 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         {
             cancellation.ThrowIfCancellationRequested();
             _core.ThrowIfDisposed();
-            if (_preparing is { } preparing)
+            if (_serdePreparation is { } preparing)
             {
-                _preparing = null;
+                _serdePreparation = null;
                 await preparing.WaitAsync(cancellation).ConfigureAwait(false);
             }
 
@@ -430,14 +430,14 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
                 _core.ThrowIfDisposed();
             }
 
-            if (TryNext(out var record))
+            if (TryReadNextRecord(out var record))
             {
                 return record;
             }
 
-            if (_preparing is null)
+            if (_serdePreparation is null)
             {
-                var mayHaveAdvanced = hasWaited || _delivered.Count > 0;
+                var mayHaveAdvanced = hasWaited || _unprocessedPositions.Count > 0;
                 if (mayEndEmpty && mayHaveAdvanced)
                 {
                     return null!;
@@ -448,12 +448,12 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         }
     }
 
-    /// <returns>False when none is ready, or the next one waits for <see cref="_preparing"/>.</returns>
-    private bool TryNext(out ConsumedRecord<TKey, TValue> record, bool isFirst = true)
+    /// <returns>False when none is ready, or the next one waits for <see cref="_serdePreparation"/>.</returns>
+    private bool TryReadNextRecord(out ConsumedRecord<TKey, TValue> record, bool isFirst = true)
     {
-        if (_unreadable is { } deferred)
+        if (_deferredError is { } deferred)
         {
-            _unreadable = null;
+            _deferredError = null;
             if (deferred.Position is { IsDropped: false } position)
             {
                 if (deferred.Error.Code != ErrorCode.CorruptMessage)
@@ -470,20 +470,20 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
             var position = current.Position;
             if (position.IsDropped)
             {
-                Leave(current);
+                ReleaseFetch(current);
             }
             else if (position.IsPaused)
             {
-                _current = null;
+                _currentFetch = null;
                 _core.Fetcher.PutBack(current);
             }
-            else if (TryRead(current, _read, out record))
+            else if (TryReadFromFetch(current, _decodeRecord, out record))
             {
-                return _preparing is null;
+                return _serdePreparation is null;
             }
             else
             {
-                Leave(current);
+                ReleaseFetch(current);
             }
         }
 
@@ -497,23 +497,23 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
 
         // Set again: since the batch was returned, a transaction may have taken the position before this record.
         position.HasGiven = true;
-        _delivered.Add(position);
+        _unprocessedPositions.Add(position);
     }
 
     private FetchedRecords? GetOrTakeFetch(bool throwPartitionErrors)
     {
-        _current ??= _core.Fetcher.Take(throwPartitionErrors);
-        return _current;
+        _currentFetch ??= _core.Fetcher.Take(throwPartitionErrors);
+        return _currentFetch;
     }
 
-    private bool TryRead<T>(FetchedRecords current, RecordFunc<T> read, out T record)
+    private bool TryReadFromFetch<T>(FetchedRecords current, RecordFunc<T> read, out T record)
     {
         var position = current.Position;
         try
         {
             var isRead = current.TryRead(read, out record);
             position.HasGiven |= isRead;
-            if (_preparing is not null)
+            if (_serdePreparation is not null)
             {
                 current.StepBack();
             }
@@ -523,9 +523,9 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         catch (UnreadableRecordException e) when (e.Code == ErrorCode.CorruptMessage)
         {
             // Fetch the batch again, because it may have been damaged in transit.
-            Leave(current);
+            ReleaseFetch(current);
             var refetchFrom = new CommittedOffset(current.NextOffset, LeaderEpoch: position.ReturnedEpoch);
-            _core.Fetcher.Replace(position, PartitionPosition.InPlaceOf(position, refetchFrom));
+            _core.Fetcher.Replace(position, PartitionPosition.CreateReplacement(position, refetchFrom));
             throw;
         }
         catch (UnreadableRecordException)
@@ -538,41 +538,41 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         {
             position.ReturnedOffset = current.NextOffset;
             position.ReturnedEpoch = current.LeaderEpoch;
-            if (_delivered.Count == 0 || _delivered[^1] != position)
+            if (_unprocessedPositions.Count == 0 || _unprocessedPositions[^1] != position)
             {
-                _delivered.Add(position);
+                _unprocessedPositions.Add(position);
             }
         }
     }
 
-    private void Leave(FetchedRecords current)
+    private void ReleaseFetch(FetchedRecords current)
     {
-        _current = null;
-        _core.Fetcher.Done(current);
+        _currentFetch = null;
+        _core.Fetcher.ReleaseRecords(current);
     }
 
     private void MarkProcessed()
     {
-        foreach (var position in _delivered)
+        foreach (var position in _unprocessedPositions)
         {
-            position.Processed();
+            position.MarkProcessed();
         }
 
-        _delivered.Clear();
+        _unprocessedPositions.Clear();
     }
 
-    private ConsumedRecord<TKey, TValue> Read(in RecordBatchHeader header, in RecordView record, long offset) =>
-        _decoder.Read(_current!.Position.Partition, header, record, offset, out _preparing);
+    private ConsumedRecord<TKey, TValue> DecodeRecord(in RecordBatchHeader header, in RecordView record, long offset) =>
+        _decoder.Read(_currentFetch!.Position.Partition, header, record, offset, out _serdePreparation);
 
-    private PartitionPosition Find(TopicPartition partition) =>
+    private PartitionPosition GetAssignedPosition(TopicPartition partition) =>
         _core.Fetcher.Find(partition) ?? throw new InvalidOperationException($"This consumer does not read {partition} now.");
 
-    private void Move(IEnumerable<TopicPartition> partitions, Func<TopicPartition, PartitionPosition> createPosition)
+    private void SeekPartitions(IEnumerable<TopicPartition> partitions, Func<TopicPartition, PartitionPosition> createPosition)
     {
         IReadOnlyCollection<TopicPartition> targets = partitions.ToList();
         if (targets.Count == 0)
         {
-            if (_core.Rebalancer.TryBeginAt(createPosition))
+            if (_core.Rebalancer.TrySetInitialPosition(createPosition))
             {
                 return;
             }
@@ -581,8 +581,8 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         }
 
         // Throws for a partition that is not assigned, before any position changes.
-        var positions = targets.Select(partition => createPosition(Find(partition).Partition)).ToList();
-        _core.Fetcher.Set(positions);
+        var positions = targets.Select(partition => createPosition(GetAssignedPosition(partition).Partition)).ToList();
+        _core.Fetcher.SetPositions(positions);
     }
 
     private void SetPaused(IEnumerable<TopicPartition> partitions, bool isPaused)
@@ -590,14 +590,14 @@ public sealed class Consumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecord<TKe
         foreach (var partition in partitions)
         {
             // Under the lock, because the fetcher may replace the position meanwhile, and copies this flag.
-            _core.Fetcher.Locked(() => Find(partition).IsPaused = isPaused);
+            _core.Fetcher.RunLocked(() => GetAssignedPosition(partition).IsPaused = isPaused);
         }
 
-        _core.Fetcher.Fetch();
+        _core.Fetcher.SendFetches();
         _core.WakeReader();
     }
 
-    internal async Task<IReadOnlyDictionary<TopicPartition, long>> OffsetsAsync(
+    internal async Task<IReadOnlyDictionary<TopicPartition, long>> QueryOffsetsAsync(
         IEnumerable<TopicPartition> partitions, long timestamp, bool readCommitted, CancellationToken cancellation)
     {
         var timestamps = partitions.Distinct().ToDictionary(partition => partition, _ => timestamp);

@@ -9,7 +9,7 @@ namespace Milena.Client;
 internal sealed partial class ConsumerCommits(
     ClusterLink cluster, ConsumerOptions options, Fetcher fetcher, Membership membership, OffsetCommitter? committer, Replay? replay, ILogger logger)
 {
-    private readonly SemaphoreSlim _committing = new(1);
+    private readonly SemaphoreSlim _commitLock = new(1);
     private Task _autoCommit = Task.CompletedTask;
     private long _autoCommittedAt = cluster.Options.Time.GetTimestamp();
     private volatile Revocation? _lastRevocation;
@@ -18,18 +18,18 @@ internal sealed partial class ConsumerCommits(
     public bool IsAutomatic => committer is not null && options.AutoCommitInterval > TimeSpan.Zero;
 
     /// <summary>What to commit for a partition that was read up to an offset.</summary>
-    public CommittedOffset Committable(TopicPartition partition, long offset, int leaderEpoch)
+    public CommittedOffset GetCommittableOffset(TopicPartition partition, long offset, int leaderEpoch)
     {
         var readOffset = new CommittedOffset(offset, LeaderEpoch: leaderEpoch);
         var committable = options.Work?.Limit(partition, readOffset) ?? readOffset;
         return committable with { Metadata = replay?.Note ?? "" };
     }
 
-    public async Task<Dictionary<TopicPartition, CommittedOffset>> CommittedAsync(
+    public async Task<Dictionary<TopicPartition, CommittedOffset>> FetchCommittedOffsetsAsync(
         IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation)
     {
         var group = committer ?? throw new InvalidOperationException("A consumer without a group has committed nothing.");
-        return (await group.FindAsync(partitions, cancellation).ConfigureAwait(false)).Offsets;
+        return (await group.FetchOffsetsAsync(partitions, cancellation).ConfigureAwait(false)).Offsets;
     }
 
     /// <exception cref="CommitFailedException">This member was removed from the group, or has lost a partition.</exception>
@@ -46,8 +46,8 @@ internal sealed partial class ConsumerCommits(
             return;
         }
 
-        var topicIds = TopicIdsOf(offsets.Keys);
-        await _committing.WaitAsync(cancellation).ConfigureAwait(false);
+        var topicIds = GetFetchedTopicIds(offsets.Keys);
+        await _commitLock.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
             ThrowIfNotOwned(offsets.Keys);
@@ -73,7 +73,7 @@ internal sealed partial class ConsumerCommits(
         }
         finally
         {
-            _committing.Release();
+            _commitLock.Release();
         }
     }
 
@@ -106,7 +106,7 @@ internal sealed partial class ConsumerCommits(
             throw new InvalidOperationException("The consumer has no group to commit offsets for.");
         }
 
-        var topicIds = TopicIdsOf(offsets.Keys);
+        var topicIds = GetFetchedTopicIds(offsets.Keys);
         try
         {
             while (true)
@@ -159,7 +159,7 @@ internal sealed partial class ConsumerCommits(
     /// A partition that was revoked since the given time while no transaction had the position of its returned records; null if there is none.
     /// </summary>
     /// <param name="timestamp">A value of <see cref="Stopwatch.GetTimestamp"/>.</param>
-    public TopicPartition? RevokedSince(long timestamp)
+    public TopicPartition? FindRevokedSince(long timestamp)
     {
         if (_lastRevocation is { } revocation && revocation.Timestamp >= timestamp)
         {
@@ -183,7 +183,7 @@ internal sealed partial class ConsumerCommits(
         foreach (var position in positions)
         {
             // Never commit below an offset that the application committed manually. Seeking back still works: a seek creates a new position.
-            var processed = Committable(position.Partition, position.ProcessedOffset, position.ProcessedEpoch);
+            var processed = GetCommittableOffset(position.Partition, position.ProcessedOffset, position.ProcessedEpoch);
             if (processed.Offset > position.CommittedOffset)
             {
                 offsets.Add(position.Partition, processed);
@@ -206,7 +206,7 @@ internal sealed partial class ConsumerCommits(
     /// The id of the topic that each partition was read from; empty where it is not known. A partition that is not being fetched does not notice
     /// that its topic was created again, and its offset would skip records of the new topic.
     /// </summary>
-    private Dictionary<TopicPartition, Guid> TopicIdsOf(IEnumerable<TopicPartition> partitions) =>
+    private Dictionary<TopicPartition, Guid> GetFetchedTopicIds(IEnumerable<TopicPartition> partitions) =>
         partitions.ToDictionary(partition => partition, partition => fetcher.Find(partition)?.TopicId ?? Guid.Empty);
 
     /// <summary>A member may commit only its own partitions. Otherwise it could overwrite a newer commit of the partition's owner.</summary>

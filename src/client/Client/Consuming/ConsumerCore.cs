@@ -34,25 +34,25 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         _closing = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
 
         var coordinator = group is null ? null : new CoordinatorConnection(cluster, group, _lane);
-        Membership = new Membership(cluster, coordinator, options, Polls, MemberChanged);
+        Membership = new Membership(cluster, coordinator, options, Polls, OnMembershipChanged);
         OffsetCommitter? committer = null;
         Replay? replay = null;
         Func<IReadOnlyCollection<TopicPartition>, CancellationToken, Task<OffsetCommitter.Found>>? findOffsets = null;
         if (coordinator is not null)
         {
-            committer = new OffsetCommitter(cluster, coordinator, options, Membership.PlaceForCommit);
-            findOffsets = committer.FindAsync;
+            committer = new OffsetCommitter(cluster, coordinator, options, Membership.GetGenerationForCommit);
+            findOffsets = committer.FetchOffsetsAsync;
             if (options.ReplayFrom is { } from)
             {
                 replay = new Replay(cluster, committer, options, from);
-                findOffsets = replay.FindAsync;
+                findOffsets = replay.FindStartOffsetsAsync;
             }
         }
 
         Fetcher = new Fetcher(cluster, options, _lane, findOffsets, WakeReader);
         Commits = new ConsumerCommits(cluster, options, Fetcher, Membership, committer, replay, _logger);
         Rebalancer = new Rebalancer(cluster, options, Fetcher, Membership, Commits, RequestStep, _closing.Token);
-        ClientTelemetry.Watch(Fetcher, cluster.Options.ClientId, group);
+        ClientTelemetry.TrackConsumerLag(Fetcher, cluster.Options.ClientId, group);
 
         var interval = MaxStepInterval;
         if (Commits.IsAutomatic && options.AutoCommitInterval < MaxStepInterval)
@@ -214,10 +214,10 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         Rebalancer.Subscription = null;
         if (Rebalancer.IsInCallback)
         {
-            return RunOutsideCallback(LeaveAsync);
+            return RunOutsideCallback(LeaveAfterCurrentStepAsync);
         }
 
-        return LeaveAsync();
+        return LeaveAfterCurrentStepAsync();
     }
 
     /// <inheritdoc cref="UnsubscribeAsync" path="/summary"/>
@@ -243,7 +243,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
         WakeReader();
     }
 
-    private void MemberChanged()
+    private void OnMembershipChanged()
     {
         RequestStep();
         Fetcher.Changed.Notify();
@@ -256,7 +256,7 @@ internal sealed partial class ConsumerCore : IAsyncDisposable
     }
 
     /// <summary>Leaves as a step of its own, after the step that is running.</summary>
-    private async Task LeaveAsync()
+    private async Task LeaveAfterCurrentStepAsync()
     {
         while (true)
         {

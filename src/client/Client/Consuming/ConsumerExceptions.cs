@@ -58,7 +58,7 @@ public sealed class UnreadableRecordException(
     private string Reason { get; } = message;
 
     /// <summary>Creates the exception for a key or value that its serde has refused.</summary>
-    internal static UnreadableRecordException Of(ConsumedRecord<byte[], byte[]> record, bool isKey, Type expected, Exception error)
+    internal static UnreadableRecordException FromSerdeError(ConsumedRecord<byte[], byte[]> record, bool isKey, Type expected, Exception error)
     {
         var part = isKey ? "key" : "value";
         var reason = $"the {part} is no {expected.Name}: {error.Message}";

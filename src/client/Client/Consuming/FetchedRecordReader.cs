@@ -7,8 +7,8 @@ namespace Milena.Client;
 internal sealed class FetchedRecordReader<TKey, TValue>(ISerde<TKey> keys, ISerde<TValue> values)
 {
     /// <summary>The same serdes if they need the record's topic or headers; otherwise null.</summary>
-    private readonly IRecordSerde<TKey>? _keysOfRecords = keys as IRecordSerde<TKey>;
-    private readonly IRecordSerde<TValue>? _valuesOfRecords = values as IRecordSerde<TValue>;
+    private readonly IRecordSerde<TKey>? _keyRecordSerde = keys as IRecordSerde<TKey>;
+    private readonly IRecordSerde<TValue>? _valueRecordSerde = values as IRecordSerde<TValue>;
 
     /// <param name="preparing">
     /// A task to await before this record can be read, because a serde must fetch something first. The result is valid only if this is null.
@@ -17,8 +17,8 @@ internal sealed class FetchedRecordReader<TKey, TValue>(ISerde<TKey> keys, ISerd
     public ConsumedRecord<TKey, TValue> Read(
         TopicPartition partition, in RecordBatchHeader header, in RecordView record, long offset, out Task? preparing)
     {
-        var timestamp = DateTimeOffset.FromUnixTimeMilliseconds(TimestampMsOf(header, record));
-        var headers = RecordHeaders.Of(record);
+        var timestamp = DateTimeOffset.FromUnixTimeMilliseconds(GetTimestampMs(header, record));
+        var headers = RecordHeaders.CopyFrom(record);
         var keyPart = new RecordPart(partition.Topic, isKey: true, headers);
         var valuePart = new RecordPart(partition.Topic, isKey: false, headers);
         preparing = PrepareSerdes(record, keyPart, valuePart);
@@ -30,9 +30,9 @@ internal sealed class FetchedRecordReader<TKey, TValue>(ISerde<TKey> keys, ISerd
         var isKey = true;
         try
         {
-            var key = record.HasKey ? Deserialize(record.Key, keys, _keysOfRecords, keyPart) : default;
+            var key = record.HasKey ? Deserialize(record.Key, keys, _keyRecordSerde, keyPart) : default;
             isKey = false;
-            var value = record.HasValue ? Deserialize(record.Value, values, _valuesOfRecords, valuePart) : default;
+            var value = record.HasValue ? Deserialize(record.Value, values, _valueRecordSerde, valuePart) : default;
             return new ConsumedRecord<TKey, TValue>(partition.Topic, partition.Partition, offset, timestamp, key, value, headers)
             {
                 HasKey = record.HasKey,
@@ -47,38 +47,38 @@ internal sealed class FetchedRecordReader<TKey, TValue>(ISerde<TKey> keys, ISerd
             var rawRecord = new ConsumedRecord<byte[], byte[]>(
                 partition.Topic, partition.Partition, offset, timestamp, keyBytes, valueBytes, headers);
             var expectedType = isKey ? typeof(TKey) : typeof(TValue);
-            throw UnreadableRecordException.Of(rawRecord, isKey, expectedType, e);
+            throw UnreadableRecordException.FromSerdeError(rawRecord, isKey, expectedType, e);
         }
     }
 
-    public static DateTimeOffset TimeOf(long timestamp) => DateTimeOffset.FromUnixTimeMilliseconds(Clamp(timestamp));
+    public static DateTimeOffset ToDateTime(long timestamp) => DateTimeOffset.FromUnixTimeMilliseconds(ClampTimestamp(timestamp));
 
-    public static long TimestampMsOf(in RecordBatchHeader header, in RecordView record)
+    public static long GetTimestampMs(in RecordBatchHeader header, in RecordView record)
     {
         if (header.TimestampType == TimestampType.LogAppendTime)
         {
-            return Clamp(header.MaxTimestamp);
+            return ClampTimestamp(header.MaxTimestamp);
         }
 
-        return Clamp(header.BaseTimestamp + record.TimestampDelta);
+        return ClampTimestamp(header.BaseTimestamp + record.TimestampDelta);
     }
 
     /// <returns>Null if both serdes can read the record now.</returns>
     private Task? PrepareSerdes(in RecordView record, in RecordPart keyPart, in RecordPart valuePart)
     {
         Task? keyPreparation = null;
-        if (record.HasKey && _keysOfRecords is not null)
+        if (record.HasKey && _keyRecordSerde is not null)
         {
-            keyPreparation = Preparation.OfReading(record.Key, _keysOfRecords, keyPart);
+            keyPreparation = Preparation.StartForRead(record.Key, _keyRecordSerde, keyPart);
         }
 
         Task? valuePreparation = null;
-        if (record.HasValue && _valuesOfRecords is not null)
+        if (record.HasValue && _valueRecordSerde is not null)
         {
-            valuePreparation = Preparation.OfReading(record.Value, _valuesOfRecords, valuePart);
+            valuePreparation = Preparation.StartForRead(record.Value, _valueRecordSerde, valuePart);
         }
 
-        return Preparation.Both(keyPreparation, valuePreparation);
+        return Preparation.Combine(keyPreparation, valuePreparation);
     }
 
     private static T Deserialize<T>(ReadOnlySpan<byte> bytes, ISerde<T> serde, IRecordSerde<T>? recordSerde, in RecordPart part)
@@ -91,5 +91,5 @@ internal sealed class FetchedRecordReader<TKey, TValue>(ISerde<TKey> keys, ISerd
         return serde.Read(bytes);
     }
 
-    private static long Clamp(long timestampMs) => Math.Clamp(timestampMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds());
+    private static long ClampTimestamp(long timestampMs) => Math.Clamp(timestampMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds());
 }

@@ -40,7 +40,7 @@ public readonly record struct OffsetReset
     public override string ToString() => _kind == Kind.ByDuration ? $"{_kind}({_age})" : _kind.ToString();
 
     /// <summary>The timestamp for a ListOffsets request; null for <see cref="None"/>.</summary>
-    internal long? TimestampAt(DateTimeOffset now) => _kind switch
+    internal long? GetLookupTimestamp(DateTimeOffset now) => _kind switch
     {
         Kind.Earliest => OffsetQuery.Start,
         Kind.Latest => OffsetQuery.End,

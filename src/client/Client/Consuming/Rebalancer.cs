@@ -14,10 +14,10 @@ internal sealed class Rebalancer(
     public const long Never = long.MaxValue;
 
     private readonly AsyncLocal<bool> _isInCallback = new();
-    private readonly Lock _firstAssignment = new();
+    private readonly Lock _firstAssignmentLock = new();
 
     /// <summary>The subscription that is in effect. A step replaces it with <see cref="Subscription"/>.</summary>
-    private SubscriptionState? _active;
+    private SubscriptionState? _activeSubscription;
     private Func<TopicPartition, PartitionPosition>? _firstPosition;
     private bool _hasBeenAssigned;
     private long _rebalancingSince = Never;
@@ -35,23 +35,23 @@ internal sealed class Rebalancer(
     /// <summary>The timestamp at which the current rebalance began, or <see cref="Never"/>.</summary>
     public long RebalancingSince => Volatile.Read(ref _rebalancingSince);
 
-    private IReadOnlyCollection<TopicPartition> Owned => [.. fetcher.Positions.Select(position => position.Partition)];
+    private IReadOnlyCollection<TopicPartition> OwnedPartitions => [.. fetcher.Positions.Select(position => position.Partition)];
 
-    public PartitionPosition NewPosition(TopicPartition partition)
+    public PartitionPosition CreateInitialPosition(TopicPartition partition)
     {
         if (membership.Group is not null)
         {
             return PartitionPosition.FromGroup(partition);
         }
 
-        return PositionAt(partition, options.OffsetReset);
+        return CreateResetPosition(partition, options.OffsetReset);
     }
 
     /// <summary>Sets where the subscription's first partitions start, overriding committed offsets and the offset reset.</summary>
     /// <returns>False if the first partitions are already assigned, or there is no subscription.</returns>
-    public bool TryBeginAt(Func<TopicPartition, PartitionPosition> position)
+    public bool TrySetInitialPosition(Func<TopicPartition, PartitionPosition> position)
     {
-        lock (_firstAssignment)
+        lock (_firstAssignmentLock)
         {
             if (Subscription is null || _hasBeenAssigned)
             {
@@ -66,21 +66,21 @@ internal sealed class Rebalancer(
 
     public async Task StepAsync()
     {
-        if (Subscription != _active)
+        if (Subscription != _activeSubscription)
         {
-            await SwitchToAsync(Subscription).ConfigureAwait(false);
+            await SwitchSubscriptionAsync(Subscription).ConfigureAwait(false);
         }
 
-        if (_active is { } subscription)
+        if (_activeSubscription is { } subscription)
         {
-            subscription.Check();
+            subscription.RefreshIfDue();
             if (membership.Member is { } member)
             {
                 await RebalanceAsync(subscription, member).ConfigureAwait(false);
             }
             else
             {
-                await AssignAllAsync(subscription).ConfigureAwait(false);
+                await AssignAllPartitionsAsync(subscription).ConfigureAwait(false);
             }
         }
     }
@@ -88,31 +88,31 @@ internal sealed class Rebalancer(
     /// <summary>Revokes all partitions, also those that were assigned manually, and leaves the group.</summary>
     public async Task LeaveAsync()
     {
-        var subscription = _active;
+        var subscription = _activeSubscription;
         var member = membership.Member;
-        _active = null;
-        membership.LimitJoin();
+        _activeSubscription = null;
+        membership.LimitJoinWait();
         try
         {
             if (subscription is not null && member is { IsLost: true })
             {
-                await LoseAllAsync(subscription).ConfigureAwait(false);
+                await ReleaseLostPartitionsAsync(subscription).ConfigureAwait(false);
             }
             else if (subscription is not null)
             {
-                await RevokeAsync(subscription, Owned).ConfigureAwait(false);
+                await RevokePartitionsAsync(subscription, OwnedPartitions).ConfigureAwait(false);
             }
             else if (commits.IsAutomatic)
             {
-                await commits.CommitFinalAsync(Owned).ConfigureAwait(false);
+                await commits.CommitFinalAsync(OwnedPartitions).ConfigureAwait(false);
             }
         }
         finally
         {
-            membership.End();
-            lock (_firstAssignment)
+            membership.ClearMember();
+            lock (_firstAssignmentLock)
             {
-                fetcher.Drop(Owned);
+                fetcher.Drop(OwnedPartitions);
                 _firstPosition = null;
                 _hasBeenAssigned = false;
             }
@@ -125,7 +125,7 @@ internal sealed class Rebalancer(
         }
     }
 
-    private async Task SwitchToAsync(SubscriptionState? subscription)
+    private async Task SwitchSubscriptionAsync(SubscriptionState? subscription)
     {
         if (subscription is null)
         {
@@ -133,15 +133,15 @@ internal sealed class Rebalancer(
             return;
         }
 
-        await subscription.FindAsync(closing).ConfigureAwait(false);
-        _active = subscription;
-        membership.Begin();
+        await subscription.LoadMetadataAsync(closing).ConfigureAwait(false);
+        _activeSubscription = subscription;
+        membership.EnsureMember();
     }
 
     /// <summary>Without a group, this consumer reads every partition there is.</summary>
-    private async Task AssignAllAsync(SubscriptionState subscription)
+    private async Task AssignAllPartitionsAsync(SubscriptionState subscription)
     {
-        var owned = Owned;
+        var owned = OwnedPartitions;
         var added = subscription.Partitions.Except(owned).ToList();
         var unsubscribed = owned.Except(subscription.Partitions).Where(partition => !subscription.Topics.Contains(partition.Topic)).ToList();
         if (unsubscribed.Count > 0)
@@ -153,25 +153,25 @@ internal sealed class Rebalancer(
         {
             // Read partitions that were added to a known topic from their start: all their records are new, and none may be skipped.
             var knownTopics = owned.Select(partition => partition.Topic).ToHashSet();
-            Assign(added, partition =>
+            AssignPartitions(added, partition =>
             {
                 var reset = knownTopics.Contains(partition.Topic) ? OffsetReset.Earliest : options.OffsetReset;
-                return PositionAt(partition, reset);
+                return CreateResetPosition(partition, reset);
             });
-            await CallAsync(subscription.Callbacks.Assigned, added).ConfigureAwait(false);
+            await InvokeCallbackAsync(subscription.Callbacks.Assigned, added).ConfigureAwait(false);
         }
     }
 
     /// <summary>Applies the result of a join that has ended, and starts the next join if one is needed.</summary>
     private async Task RebalanceAsync(SubscriptionState subscription, IGroupMember member)
     {
-        var completedJoin = membership.TakeEndedJoin();
+        var completedJoin = membership.TakeCompletedJoin();
         if (completedJoin is not null)
         {
             var assignment = await completedJoin.ConfigureAwait(false);
             if (assignment is not null && !member.IsLost)
             {
-                await ApplyAsync(subscription, member, assignment).ConfigureAwait(false);
+                await ApplyAssignmentAsync(subscription, member, assignment).ConfigureAwait(false);
             }
         }
 
@@ -179,7 +179,7 @@ internal sealed class Rebalancer(
         {
             Interlocked.CompareExchange(ref _rebalancingSince, cluster.Options.Time.GetTimestamp(), Never);
             await RevokeBeforeJoinAsync(subscription, member).ConfigureAwait(false);
-            _ = RequestStepAfterAsync(membership.StartJoin(subscription.Topics, Owned));
+            _ = RequestStepAfterAsync(membership.StartJoin(subscription.Topics, OwnedPartitions));
         }
     }
 
@@ -188,16 +188,16 @@ internal sealed class Rebalancer(
     {
         if (member.IsLost)
         {
-            return LoseAllAsync(subscription);
+            return ReleaseLostPartitionsAsync(subscription);
         }
 
         if (!member.IsCooperative)
         {
-            return RevokeAsync(subscription, Owned);
+            return RevokePartitionsAsync(subscription, OwnedPartitions);
         }
 
-        var unsubscribed = Owned.Where(partition => !subscription.Topics.Contains(partition.Topic));
-        return RevokeAsync(subscription, [.. unsubscribed]);
+        var unsubscribed = OwnedPartitions.Where(partition => !subscription.Topics.Contains(partition.Topic));
+        return RevokePartitionsAsync(subscription, [.. unsubscribed]);
     }
 
     private async Task RequestStepAfterAsync(Task join)
@@ -206,18 +206,18 @@ internal sealed class Rebalancer(
         requestStep();
     }
 
-    private async Task ApplyAsync(SubscriptionState subscription, IGroupMember member, IReadOnlyCollection<TopicPartition> assignment)
+    private async Task ApplyAssignmentAsync(SubscriptionState subscription, IGroupMember member, IReadOnlyCollection<TopicPartition> assignment)
     {
-        var owned = Owned;
+        var owned = OwnedPartitions;
         var revoked = owned.Except(assignment).ToList();
         var added = assignment.Except(owned).ToList();
         // Continue even if the callback fails: the coordinator waits for this member before it gives the revoked partitions to another member.
-        var revoking = RevokeAsync(subscription, revoked);
+        var revoking = RevokePartitionsAsync(subscription, revoked);
         await revoking.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Assign(added, NewPosition);
+        AssignPartitions(added, CreateInitialPosition);
         Volatile.Write(ref _rebalancingSince, Never);
-        member.Applied(Owned, hasGivenUp: revoked.Count > 0);
-        await CallAsync(subscription.Callbacks.Assigned, added).ConfigureAwait(false);
+        member.Applied(OwnedPartitions, hasGivenUp: revoked.Count > 0);
+        await InvokeCallbackAsync(subscription.Callbacks.Assigned, added).ConfigureAwait(false);
         if (subscription.Callbacks.Shared is { } onRebalanced)
         {
             IsInCallback = true;
@@ -228,17 +228,17 @@ internal sealed class Rebalancer(
         await revoking.ConfigureAwait(false);
     }
 
-    private void Assign(IReadOnlyCollection<TopicPartition> partitions, Func<TopicPartition, PartitionPosition> createPosition)
+    private void AssignPartitions(IReadOnlyCollection<TopicPartition> partitions, Func<TopicPartition, PartitionPosition> createPosition)
     {
-        lock (_firstAssignment)
+        lock (_firstAssignmentLock)
         {
-            fetcher.Set([.. partitions.Select(_firstPosition ?? createPosition)]);
+            fetcher.SetPositions([.. partitions.Select(_firstPosition ?? createPosition)]);
             _firstPosition = null;
             _hasBeenAssigned = true;
         }
     }
 
-    private async Task RevokeAsync(SubscriptionState subscription, IReadOnlyCollection<TopicPartition> partitions)
+    private async Task RevokePartitionsAsync(SubscriptionState subscription, IReadOnlyCollection<TopicPartition> partitions)
     {
         if (partitions.Count == 0)
         {
@@ -256,27 +256,27 @@ internal sealed class Rebalancer(
             await commits.CommitFinalAsync(partitions).ConfigureAwait(false);
         }
 
-        await ReleaseAsync(subscription.Callbacks.Revoked, partitions).ConfigureAwait(false);
+        await NotifyAndDropPartitionsAsync(subscription.Callbacks.Revoked, partitions).ConfigureAwait(false);
     }
 
-    private async Task LoseAllAsync(SubscriptionState subscription)
+    private async Task ReleaseLostPartitionsAsync(SubscriptionState subscription)
     {
-        var owned = Owned;
+        var owned = OwnedPartitions;
         if (options.Work is { } work)
         {
             await work.FinishAsync(owned, areLost: true).ConfigureAwait(false);
         }
 
-        await ReleaseAsync(subscription.Callbacks.Lost ?? subscription.Callbacks.Revoked, owned).ConfigureAwait(false);
+        await NotifyAndDropPartitionsAsync(subscription.Callbacks.Lost ?? subscription.Callbacks.Revoked, owned).ConfigureAwait(false);
     }
 
     /// <summary>Runs the callback, and drops the partitions even if it fails.</summary>
-    private async Task ReleaseAsync(Func<IReadOnlyCollection<TopicPartition>, Task>? callback, IReadOnlyCollection<TopicPartition> partitions)
+    private async Task NotifyAndDropPartitionsAsync(Func<IReadOnlyCollection<TopicPartition>, Task>? callback, IReadOnlyCollection<TopicPartition> partitions)
     {
         var since = Stopwatch.GetTimestamp();
         try
         {
-            await CallAsync(callback, partitions).ConfigureAwait(false);
+            await InvokeCallbackAsync(callback, partitions).ConfigureAwait(false);
         }
         finally
         {
@@ -286,7 +286,7 @@ internal sealed class Rebalancer(
         }
     }
 
-    private async Task CallAsync(Func<IReadOnlyCollection<TopicPartition>, Task>? callback, IReadOnlyCollection<TopicPartition> partitions)
+    private async Task InvokeCallbackAsync(Func<IReadOnlyCollection<TopicPartition>, Task>? callback, IReadOnlyCollection<TopicPartition> partitions)
     {
         if (callback is not null && partitions.Count > 0)
         {
@@ -295,9 +295,9 @@ internal sealed class Rebalancer(
         }
     }
 
-    private PartitionPosition PositionAt(TopicPartition partition, OffsetReset reset)
+    private PartitionPosition CreateResetPosition(TopicPartition partition, OffsetReset reset)
     {
-        if (reset.TimestampAt(cluster.Options.Time.GetUtcNow()) is { } timestamp)
+        if (reset.GetLookupTimestamp(cluster.Options.Time.GetUtcNow()) is { } timestamp)
         {
             return PartitionPosition.At(partition, timestamp);
         }

@@ -31,11 +31,11 @@ public sealed record RebalanceCallbacks
 internal sealed class SubscriptionState(ClusterLink cluster, IReadOnlyCollection<string> names, Regex? pattern, RebalanceCallbacks callbacks)
 {
     // Roughly like the Java client, which refreshes after each backoff while a topic is missing.
-    private static readonly TimeSpan CheckForMissing = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MissingTopicRefreshInterval = TimeSpan.FromSeconds(1);
 
     private volatile IReadOnlyCollection<string> _topics = [.. names.Distinct().Order(StringComparer.Ordinal)];
-    private Task _looking = Task.CompletedTask;
-    private long _checkedAt;
+    private Task _refreshTask = Task.CompletedTask;
+    private long _refreshedAt;
 
     public RebalanceCallbacks Callbacks => callbacks;
 
@@ -49,14 +49,14 @@ internal sealed class SubscriptionState(ClusterLink cluster, IReadOnlyCollection
 
     /// <summary>Fetches the topics' metadata for the first time.</summary>
     /// <exception cref="ClientException">No broker responds within <see cref="ClientOptions.CallTimeout"/>, or a topic may not be read.</exception>
-    public async Task FindAsync(CancellationToken cancellation)
+    public async Task LoadMetadataAsync(CancellationToken cancellation)
     {
         var start = cluster.Options.Time.GetTimestamp();
         for (var attempt = 1; ; attempt++)
         {
             try
             {
-                await CheckAsync(cancellation).ConfigureAwait(false);
+                await RefreshTopicsAsync(cancellation).ConfigureAwait(false);
                 break;
             }
             catch (ClientException e) when (e.IsRetriable && cluster.Options.Time.GetElapsedTime(start) < cluster.Options.CallTimeout)
@@ -70,19 +70,19 @@ internal sealed class SubscriptionState(ClusterLink cluster, IReadOnlyCollection
 
     /// <summary>Starts a background refresh of the topics' metadata, if one is due.</summary>
     /// <exception cref="ClientException">A topic may not be read.</exception>
-    public void Check()
+    public void RefreshIfDue()
     {
-        if (!_looking.IsCompleted)
+        if (!_refreshTask.IsCompleted)
         {
             return;
         }
 
         ThrowIfRejected();
         var isMissing = pattern is null && _topics.Any(topic => !cluster.View.Topics.ContainsKey(topic));
-        var maxAge = isMissing ? CheckForMissing : cluster.Options.MetadataMaxAge;
-        if (cluster.IsStale || cluster.Options.Time.GetElapsedTime(_checkedAt) > maxAge)
+        var maxAge = isMissing ? MissingTopicRefreshInterval : cluster.Options.MetadataMaxAge;
+        if (cluster.IsStale || cluster.Options.Time.GetElapsedTime(_refreshedAt) > maxAge)
         {
-            _looking = CheckQuietlyAsync();
+            _refreshTask = TryRefreshTopicsAsync();
         }
     }
 
@@ -97,11 +97,11 @@ internal sealed class SubscriptionState(ClusterLink cluster, IReadOnlyCollection
         }
     }
 
-    private async Task CheckQuietlyAsync()
+    private async Task TryRefreshTopicsAsync()
     {
         try
         {
-            await CheckAsync(cluster.Closing).ConfigureAwait(false);
+            await RefreshTopicsAsync(cluster.Closing).ConfigureAwait(false);
         }
         catch (Exception e) when (e is ClientException or OperationCanceledException or ObjectDisposedException || Errors.IsLostConnection(e))
         {
@@ -109,16 +109,16 @@ internal sealed class SubscriptionState(ClusterLink cluster, IReadOnlyCollection
         }
     }
 
-    private async Task CheckAsync(CancellationToken cancellation)
+    private async Task RefreshTopicsAsync(CancellationToken cancellation)
     {
-        _checkedAt = cluster.Options.Time.GetTimestamp();
+        _refreshedAt = cluster.Options.Time.GetTimestamp();
         if (pattern is not null)
         {
             var all = await cluster.ListTopicsAsync(cancellation).ConfigureAwait(false);
             _topics = [.. all.Where(topic => pattern.IsMatch(topic)).Order(StringComparer.Ordinal)];
         }
 
-        cluster.Use(_topics);
+        cluster.TrackTopics(_topics);
         await cluster.RefreshAsync(cancellation).ConfigureAwait(false);
     }
 }

@@ -16,14 +16,14 @@ internal sealed class SharedTopic(
     private readonly Producer _producer = client.CreateProducer(new ProducerOptions { Linger = TimeSpan.Zero });
     private readonly CancellationTokenSource _stopping = new();
     private volatile TopicFollower<string>? _follower;
-    private volatile TaskCompletionSource _replaced = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile TaskCompletionSource _followerChanged = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task? _running;
 
     /// <summary>Completes when the existing records are applied. Retries until the cluster responds. One call at a time.</summary>
     /// <remarks>It does not wait for open transactions: a killed writer aborts its transaction on restart, which may wait for this call.</remarks>
     public async Task OpenAsync(CancellationToken cancellation)
     {
-        _running ??= following.Retrying.Start(FollowAsync, _stopping.Token);
+        _running ??= following.Retrying.Start(FollowCurrentTopicAsync, _stopping.Token);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _stopping.Token);
         await following.Retrying.RunAsync(() => CatchUpAsync(pastOpenTransactions: false, linked.Token), linked.Token).ConfigureAwait(false);
         linked.Token.ThrowIfCancellationRequested();
@@ -47,7 +47,7 @@ internal sealed class SharedTopic(
             cancellation: cancellation).ConfigureAwait(false);
         var appliedOffset = positionsBeforeSend?.GetValueOrDefault(new TopicPartition(following.Topic, position.Partition)) ?? 0;
         var isOffsetReused = position.Offset >= 0 && position.Offset < appliedOffset;
-        if (isOffsetReused && await IsCurrentAsync(follower!, cancellation).ConfigureAwait(false))
+        if (isOffsetReused && await IsTopicUnchangedAsync(follower!, cancellation).ConfigureAwait(false))
         {
             // The record has taken the offset of a lost one, which the follower may not have noticed yet.
             following.Truncated!();
@@ -68,7 +68,7 @@ internal sealed class SharedTopic(
         var end = KeyValuePair.Create(new TopicPartition(following.Topic, partition), offset + 1);
         try
         {
-            var follower = await FollowerAsync(cancellation).ConfigureAwait(false);
+            var follower = await WaitForActiveFollowerAsync(cancellation).ConfigureAwait(false);
             await follower.WaitAsync([end], cancellation).ConfigureAwait(false);
         }
         catch (TopicReplacedException)
@@ -86,7 +86,7 @@ internal sealed class SharedTopic(
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await (_running ?? Task.CompletedTask).ConfigureAwait(false);
-        _replaced.TrySetCanceled();
+        _followerChanged.TrySetCanceled();
         await _producer.DisposeAsync().ConfigureAwait(false);
     }
 
@@ -94,11 +94,11 @@ internal sealed class SharedTopic(
     {
         while (true)
         {
-            var follower = await FollowerAsync(cancellation).ConfigureAwait(false);
+            var follower = await WaitForActiveFollowerAsync(cancellation).ConfigureAwait(false);
             try
             {
-                await ConfirmAsync(follower, cancellation).ConfigureAwait(false);
-                var ends = await follower.EndsAsync(pastOpenTransactions, cancellation).ConfigureAwait(false);
+                await VerifyTopicIdIfKnownAsync(follower, cancellation).ConfigureAwait(false);
+                var ends = await follower.GetEndOffsetsAsync(pastOpenTransactions, cancellation).ConfigureAwait(false);
                 await follower.WaitAsync(ends, cancellation).ConfigureAwait(false);
                 return;
             }
@@ -109,11 +109,11 @@ internal sealed class SharedTopic(
         }
     }
 
-    private static async Task<bool> IsCurrentAsync(TopicFollower<string> follower, CancellationToken cancellation)
+    private static async Task<bool> IsTopicUnchangedAsync(TopicFollower<string> follower, CancellationToken cancellation)
     {
         try
         {
-            await follower.ConfirmAsync(cancellation).ConfigureAwait(false);
+            await follower.VerifyTopicIdAsync(cancellation).ConfigureAwait(false);
             return true;
         }
         catch (ClientException e) when (e is TopicReplacedException || e.Code == ErrorCode.UnknownTopicOrPartition)
@@ -122,11 +122,11 @@ internal sealed class SharedTopic(
         }
     }
 
-    private static async Task ConfirmAsync(TopicFollower<string> follower, CancellationToken cancellation)
+    private static async Task VerifyTopicIdIfKnownAsync(TopicFollower<string> follower, CancellationToken cancellation)
     {
         try
         {
-            await follower.ConfirmAsync(cancellation).ConfigureAwait(false);
+            await follower.VerifyTopicIdAsync(cancellation).ConfigureAwait(false);
         }
         catch (ClientException e) when (e.Code == ErrorCode.UnknownTopicOrPartition)
         {
@@ -134,12 +134,12 @@ internal sealed class SharedTopic(
         }
     }
 
-    private async Task<TopicFollower<string>> FollowerAsync(CancellationToken cancellation)
+    private async Task<TopicFollower<string>> WaitForActiveFollowerAsync(CancellationToken cancellation)
     {
         while (true)
         {
             // Take the signal before the check, so that no change is missed.
-            var replaced = _replaced.Task;
+            var replaced = _followerChanged.Task;
             if (_follower is { Ended.IsCompleted: false } follower)
             {
                 return follower;
@@ -150,7 +150,7 @@ internal sealed class SharedTopic(
     }
 
     /// <summary>Follows one topic. When that is replaced, the reason is thrown, so that it is logged and this method starts again.</summary>
-    private async Task FollowAsync()
+    private async Task FollowCurrentTopicAsync()
     {
         var admin = client.Admin;
         var name = following.Topic;
@@ -164,7 +164,7 @@ internal sealed class SharedTopic(
 
         if (topic is null || topic.Id == formerTopicId)
         {
-            throw StateTopics.NotKnownEverywhere(name);
+            throw StateTopics.CreateNotPropagatedError(name);
         }
 
         if (configs is null)
@@ -177,7 +177,7 @@ internal sealed class SharedTopic(
         await using (follower.ConfigureAwait(false))
         {
             var nextSignal = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            Interlocked.Exchange(ref _replaced, nextSignal).SetResult();
+            Interlocked.Exchange(ref _followerChanged, nextSignal).SetResult();
             var endReason = await follower.Ended.WaitAsync(_stopping.Token).ConfigureAwait(false);
             throw endReason;
         }

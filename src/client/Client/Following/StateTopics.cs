@@ -51,7 +51,7 @@ internal static class StateTopics
     /// <exception cref="ClientException">Retention would delete the topic's records.</exception>
     public static async Task RequireCompactedAsync(AdminClient admin, string topic, bool isReplacement, CancellationToken cancellation)
     {
-        var configs = await OnceKnownAsync(() => admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation), cancellation)
+        var configs = await RetryWhileTopicUnknownAsync(() => admin.DescribeConfigsAsync(ConfigResource.Topic(topic), cancellation), cancellation)
             .ConfigureAwait(false);
         var policy = configs.GetValueOrDefault(Policy)?.Value;
         if (policy is null or Compact)
@@ -70,7 +70,7 @@ internal static class StateTopics
 
     /// <summary>Asks about a topic that one broker has reported. Another broker may learn of a new topic a moment later.</summary>
     /// <exception cref="ClientException">The topic is still unknown after some seconds.</exception>
-    public static async Task<T> OnceKnownAsync<T>(Func<Task<T>> ask, CancellationToken cancellation)
+    public static async Task<T> RetryWhileTopicUnknownAsync<T>(Func<Task<T>> ask, CancellationToken cancellation)
     {
         const int maxTries = 30;
         for (var tries = 1; ; tries++)
@@ -86,6 +86,6 @@ internal static class StateTopics
         }
     }
 
-    public static ClientException NotKnownEverywhere(string topic) =>
+    public static ClientException CreateNotPropagatedError(string topic) =>
         new(ErrorCode.UnknownTopicOrPartition, $"Not all brokers know the topic {topic} yet.");
 }

@@ -11,10 +11,10 @@ namespace Milena.Client;
 internal sealed class TopicFollower<TKey> : IAsyncDisposable
 {
     /// <summary>Batches are large, because each one costs a request for the topic's id.</summary>
-    private static readonly ConsumerOptions Reading = new() { ReadCommitted = true, MaxBatchRecords = 10_000 };
+    private static readonly ConsumerOptions ReaderOptions = new() { ReadCommitted = true, MaxBatchRecords = 10_000 };
 
     private readonly MilenaClient _client;
-    private readonly FollowOptions<TKey> _following;
+    private readonly FollowOptions<TKey> _options;
     private readonly Guid? _formerId;
     private readonly Consumer<TKey, byte[]> _consumer;
     private readonly CancellationTokenSource _ending = new();
@@ -22,12 +22,12 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
     private readonly Lock _lock = new();
     private readonly Task _running;
     private volatile Dictionary<TopicPartition, long> _positions = [];
-    private volatile TaskCompletionSource _moved = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private volatile int _partitions;
+    private volatile TaskCompletionSource _positionsChanged = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile int _partitionCount;
 
     /// <summary>The records that are read and not all applied, and the consumer's positions after them. They outlive an error.</summary>
-    private (IReadOnlyList<ConsumedRecord<TKey, byte[]>> Records, Dictionary<TopicPartition, long> Positions)? _batch;
-    private int _applied;
+    private (IReadOnlyList<ConsumedRecord<TKey, byte[]>> Records, Dictionary<TopicPartition, long> Positions)? _pendingBatch;
+    private int _appliedRecordCount;
 
     /// <param name="topicId">Empty in clusters without topic ids, where a new topic is not noticed.</param>
     /// <param name="partitions">How many the topic has now. Partitions that are added later are read too.</param>
@@ -35,12 +35,12 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
     public TopicFollower(MilenaClient client, FollowOptions<TKey> following, Guid topicId, int partitions, Guid? formerId = null)
     {
         _client = client;
-        _following = following;
+        _options = following;
         TopicId = topicId;
         _formerId = formerId;
-        _consumer = client.CreateConsumer<TKey, byte[]>(options: Reading);
-        Include(partitions);
-        _running = CreateLoop().On(following.Scheduler).Start(FollowAsync, _ending.Token);
+        _consumer = client.CreateConsumer<TKey, byte[]>(options: ReaderOptions);
+        EnsurePartitionCount(partitions);
+        _running = CreateLoop().On(following.Scheduler).Start(FollowTopicAsync, _ending.Token);
     }
 
     public Guid TopicId { get; }
@@ -51,26 +51,26 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
     /// <summary>For each partition, the offset below which all records are applied.</summary>
     public IReadOnlyDictionary<TopicPartition, long> Positions => _positions;
 
-    private IEnumerable<TopicPartition> Partitions => Enumerable.Range(0, _partitions).Select(index => new TopicPartition(_following.Topic, index));
+    private IEnumerable<TopicPartition> Partitions => Enumerable.Range(0, _partitionCount).Select(index => new TopicPartition(_options.Topic, index));
 
     /// <summary>Asks the cluster whether the name still belongs to this topic, and how many partitions it has.</summary>
     /// <exception cref="ClientException">The cluster does not respond, or the topic is missing or replaced.</exception>
-    public async Task ConfirmAsync(CancellationToken cancellation)
+    public async Task VerifyTopicIdAsync(CancellationToken cancellation)
     {
-        var topic = await _client.Admin.DescribeTopicAsync(_following.Topic, cancellation: cancellation).ConfigureAwait(false);
+        var topic = await _client.Admin.DescribeTopicAsync(_options.Topic, cancellation: cancellation).ConfigureAwait(false);
         if (topic.Id == _formerId)
         {
-            throw StateTopics.NotKnownEverywhere(_following.Topic);
+            throw StateTopics.CreateNotPropagatedError(_options.Topic);
         }
 
         if (topic.Id != TopicId)
         {
-            var replaced = new TopicReplacedException(_following.Topic);
+            var replaced = new TopicReplacedException(_options.Topic);
             End(replaced);
             throw replaced;
         }
 
-        Include(topic.Partitions.Count);
+        EnsurePartitionCount(topic.Partitions.Count);
     }
 
     /// <summary>The end offsets that the partitions have now.</summary>
@@ -78,8 +78,8 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
     /// Whether they include records behind an open transaction. Those may be committed already, but a wait for them lasts until it ends.
     /// </param>
     /// <exception cref="ClientException">The cluster does not respond, or the topic is replaced.</exception>
-    public Task<IReadOnlyDictionary<TopicPartition, long>> EndsAsync(bool pastOpenTransactions, CancellationToken cancellation) =>
-        UnlessEndedAsync(ending => _consumer.OffsetsAsync(Partitions, OffsetQuery.End, !pastOpenTransactions, ending), cancellation);
+    public Task<IReadOnlyDictionary<TopicPartition, long>> GetEndOffsetsAsync(bool pastOpenTransactions, CancellationToken cancellation) =>
+        RunUnlessEndedAsync(ending => _consumer.QueryOffsetsAsync(Partitions, OffsetQuery.End, !pastOpenTransactions, ending), cancellation);
 
     /// <summary>Completes when all records below these offsets are applied.</summary>
     /// <exception cref="TopicReplacedException">The topic is replaced.</exception>
@@ -87,12 +87,12 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
     {
         foreach (var (partition, end) in ends)
         {
-            Include(partition.Partition + 1);
+            EnsurePartitionCount(partition.Partition + 1);
             while (true)
             {
                 // Take the signal before the check, so that no change is missed. Once the follower has ended, the
                 // signal throws the reason.
-                var changed = _moved.Task;
+                var changed = _positionsChanged.Task;
                 if (!Ended.IsCompleted && _positions.GetValueOrDefault(partition, -1) >= end)
                 {
                     break;
@@ -104,7 +104,7 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
     }
 
     /// <summary>Runs a call to the cluster, and fails it at once when this follower ends.</summary>
-    public async Task<T> UnlessEndedAsync<T>(Func<CancellationToken, Task<T>> call, CancellationToken cancellation)
+    public async Task<T> RunUnlessEndedAsync<T>(Func<CancellationToken, Task<T>> call, CancellationToken cancellation)
     {
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(cancellation, _ending.Token);
         try
@@ -127,9 +127,9 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
                 return;
             }
 
-            _moved.SetException(reason);
+            _positionsChanged.SetException(reason);
             // There may be no caller to observe the error.
-            _ = _moved.Task.Exception;
+            _ = _positionsChanged.Task.Exception;
         }
 
         _ending.Cancel();
@@ -137,52 +137,52 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        End(new OperationCanceledException($"The topic {_following.Topic} is no longer read."));
+        End(new OperationCanceledException($"The topic {_options.Topic} is no longer read."));
         await _running.ConfigureAwait(false);
         await _consumer.DisposeAsync().ConfigureAwait(false);
     }
 
     private SupervisedLoop CreateLoop()
     {
-        if (_following.Failed is null)
+        if (_options.Failed is null)
         {
             return SupervisedLoop.Ends(End);
         }
 
-        return _following.Retrying.Unless(e => e is TopicReplacedException, End);
+        return _options.Retrying.Unless(e => e is TopicReplacedException, End);
     }
 
-    private void Include(int partitions)
+    private void EnsurePartitionCount(int partitions)
     {
         lock (_lock)
         {
-            _partitions = _following.IsOrdered ? 1 : Math.Max(_partitions, partitions);
+            _partitionCount = _options.IsOrdered ? 1 : Math.Max(_partitionCount, partitions);
         }
     }
 
-    private async Task FollowAsync()
+    private async Task FollowTopicAsync()
     {
         while (true)
         {
-            _batch ??= await ReadAsync().ConfigureAwait(ServiceThreads.IsCurrent);
-            var (records, positions) = _batch.Value;
+            _pendingBatch ??= await ReadBatchAsync().ConfigureAwait(ServiceThreads.IsCurrent);
+            var (records, positions) = _pendingBatch.Value;
             if (records.Count > 0 || positions.Any(position => _positions.GetValueOrDefault(position.Key, -1) != position.Value))
             {
                 // A consumer follows the name. Ids are never reused, so if the id still matches after the fetch, the records are of this topic.
-                await ConfirmAsync(_ending.Token).ConfigureAwait(ServiceThreads.IsCurrent);
+                await VerifyTopicIdAsync(_ending.Token).ConfigureAwait(ServiceThreads.IsCurrent);
                 CheckTruncation(records, positions);
-                Apply(records);
-                Move(positions);
+                ApplyRecords(records);
+                PublishPositions(positions);
             }
 
-            _batch = null;
-            _applied = 0;
+            _pendingBatch = null;
+            _appliedRecordCount = 0;
         }
     }
 
-    private async Task<(IReadOnlyList<ConsumedRecord<TKey, byte[]>>, Dictionary<TopicPartition, long>)> ReadAsync()
+    private async Task<(IReadOnlyList<ConsumedRecord<TKey, byte[]>>, Dictionary<TopicPartition, long>)> ReadBatchAsync()
     {
-        if (_positions.Count < _partitions)
+        if (_positions.Count < _partitionCount)
         {
             var startOffsets = await _consumer.BeginningOffsetsAsync(Partitions.Except(_positions.Keys), _ending.Token).ConfigureAwait(false);
             var positions = _positions.Concat(startOffsets).ToDictionary();
@@ -199,55 +199,55 @@ internal sealed class TopicFollower<TKey> : IAsyncDisposable
     {
         var before = _positions;
         var hasMovedBack = positions.Any(position => position.Value < before.GetValueOrDefault(position.Key))
-            || records.Skip(_applied).Any(record => record.Offset < before.GetValueOrDefault(record.TopicPartition));
+            || records.Skip(_appliedRecordCount).Any(record => record.Offset < before.GetValueOrDefault(record.TopicPartition));
         if (!hasMovedBack)
         {
             return;
         }
 
-        if (_following.Truncated is null)
+        if (_options.Truncated is null)
         {
-            throw new TopicReplacedException(_following.Topic, isTruncated: true);
+            throw new TopicReplacedException(_options.Topic, isTruncated: true);
         }
 
-        _following.Truncated();
+        _options.Truncated();
     }
 
-    private void Apply(IReadOnlyList<ConsumedRecord<TKey, byte[]>> records)
+    private void ApplyRecords(IReadOnlyList<ConsumedRecord<TKey, byte[]>> records)
     {
         try
         {
-            for (; _applied < records.Count; _applied++)
+            for (; _appliedRecordCount < records.Count; _appliedRecordCount++)
             {
                 _ending.Token.ThrowIfCancellationRequested();
-                _following.Apply(records[_applied]);
+                _options.Apply(records[_appliedRecordCount]);
             }
         }
-        catch when (_applied > 0)
+        catch when (_appliedRecordCount > 0)
         {
             // Callers that wait for the records before the failed one must not wait for its next try.
             var positions = new Dictionary<TopicPartition, long>(_positions);
-            foreach (var record in records.Take(_applied))
+            foreach (var record in records.Take(_appliedRecordCount))
             {
                 positions[record.TopicPartition] = record.Offset + 1;
             }
 
-            Move(positions);
+            PublishPositions(positions);
             throw;
         }
     }
 
-    private void Move(Dictionary<TopicPartition, long> positions)
+    private void PublishPositions(Dictionary<TopicPartition, long> positions)
     {
-        _following.Moved?.Invoke(positions);
+        _options.Moved?.Invoke(positions);
         lock (_lock)
         {
             if (!Ended.IsCompleted)
             {
                 // Set the positions first: a caller takes the signal before it reads them.
                 _positions = positions;
-                var moved = _moved;
-                _moved = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                var moved = _positionsChanged;
+                _positionsChanged = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
                 moved.SetResult();
             }
         }

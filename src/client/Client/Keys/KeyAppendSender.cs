@@ -11,7 +11,7 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThread
     private const int MaxInFlight = 4;
 
     /// <summary>So many appends are sent without waiting for more, so that the broker works while the client prepares the next ones.</summary>
-    private const int EnoughAppends = 16;
+    private const int ImmediateSendThreshold = 16;
 
     private const int MaxAppends = KeyIndexes.MaxAppendsPerRequest;
     private const int MaxBytes = 1 << 20;
@@ -32,13 +32,13 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThread
         lock (_lock)
         {
             _queue.Enqueue(queued);
-            shouldSendNow = _queue.Count >= EnoughAppends;
+            shouldSendNow = _queue.Count >= ImmediateSendThreshold;
             ScheduleSending();
         }
 
         if (shouldSendNow)
         {
-            SendQueued();
+            SendQueuedAppends();
         }
 
         return queued.Task.WaitAsync(cancellation);
@@ -51,7 +51,7 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThread
             _isScheduled = false;
         }
 
-        SendQueued();
+        SendQueuedAppends();
     }
 
     /// <summary>Uses the thread pool's global queue, which runs after the writers that a response has woken. So their next appends share a request.</summary>
@@ -64,9 +64,9 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThread
         }
     }
 
-    private void SendQueued()
+    private void SendQueuedAppends()
     {
-        while (Take() is { } batch)
+        while (TakeNextBatch() is { } batch)
         {
             _ = SendBatchAsync(batch);
         }
@@ -76,7 +76,7 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThread
     {
         try
         {
-            await RequestAsync(batch).ConfigureAwait(false);
+            await SendAppendRequestAsync(batch).ConfigureAwait(false);
         }
         catch (Exception e)
         {
@@ -98,7 +98,7 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThread
     }
 
     /// <returns>Null if nothing can be sent now. Otherwise the appends count as a request in flight.</returns>
-    private List<Queued>? Take()
+    private List<Queued>? TakeNextBatch()
     {
         lock (_lock)
         {
@@ -136,7 +136,7 @@ internal sealed class KeyAppendSender(ClusterLink cluster, int broker) : IThread
         }
     }
 
-    private async Task RequestAsync(List<Queued> batch)
+    private async Task SendAppendRequestAsync(List<Queued> batch)
     {
         var brokerTimeoutMs = cluster.Options.RequestTimeout.TotalMilliseconds * BrokerTimeoutFraction;
         var request = new AppendToKeysRequest

@@ -9,12 +9,12 @@ namespace Milena.Client;
 /// <param name="pinsTopics"><inheritdoc cref="KeyClient(ClusterLink, bool)" path="/param[@name='pinsTopics']"/></param>
 internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
 {
-    private readonly ConcurrentDictionary<string, Guid>? _pinned = pinsTopics ? new() : null;
+    private readonly ConcurrentDictionary<string, Guid>? _pinnedTopicIds = pinsTopics ? new() : null;
     private readonly ConcurrentDictionary<int, KeyAppendSender> _senders = new();
 
     /// <param name="batch">Carries an append id, so that it may be sent again.</param>
     public Task<long> AppendAsync(
-        string topic, byte[] key, long expectedVersion, byte[] batch, bool isIdNew, CancellationToken cancellation) => RetryAsync(
+        string topic, byte[] key, long expectedVersion, byte[] batch, bool isIdNew, CancellationToken cancellation) => SendToLeaderWithRetriesAsync(
         topic,
         key,
         async (topicId, partition, token) =>
@@ -39,7 +39,7 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
         cancellation);
 
     /// <param name="request">Gets its topic id and partition here.</param>
-    public Task<Answer<ReadKeyResponse>> ReadAsync(string topic, ReadKeyRequest request, CancellationToken cancellation) => RetryAsync(
+    public Task<Answer<ReadKeyResponse>> ReadAsync(string topic, ReadKeyRequest request, CancellationToken cancellation) => SendToLeaderWithRetriesAsync(
         topic,
         request.Key,
         async (topicId, partition, token) =>
@@ -59,7 +59,7 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
         },
         cancellation);
 
-    private async Task<T> RetryAsync<T>(
+    private async Task<T> SendToLeaderWithRetriesAsync<T>(
         string topic, ReadOnlyMemory<byte> key, Func<Guid, PartitionView, CancellationToken, Task<(ErrorCode, string?, T)>> send,
         CancellationToken cancellation)
     {
@@ -69,7 +69,7 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
         for (var attempt = 1; ; attempt++)
         {
             cancellation.ThrowIfCancellationRequested();
-            var view = await cluster.ExistingTopicAsync(topic, cancellation).ConfigureAwait(false);
+            var view = await cluster.GetExistingTopicAsync(topic, cancellation).ConfigureAwait(false);
             var partition = view.Partitions[Murmur2Hash.PartitionOf(key.Span, view.Partitions.Length)];
             ClientException problem;
             try
@@ -80,7 +80,7 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
                     (error, message, var result) = await send(view.Id, partition, cancellation).ConfigureAwait(false);
                     if (error == ErrorCode.None)
                     {
-                        _pinned?.TryAdd(topic, view.Id);
+                        _pinnedTopicIds?.TryAdd(topic, view.Id);
                         return result;
                     }
                 }
@@ -119,13 +119,13 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
             }
 
             await cluster.Backoff.WaitAsync(attempt, cancellation).ConfigureAwait(false);
-            await RefreshAsync(cancellation).ConfigureAwait(false);
+            await TryRefreshMetadataAsync(cancellation).ConfigureAwait(false);
         }
     }
 
     private (ErrorCode Error, string? Message) ValidateTarget(string topic, Guid topicId, PartitionView partition)
     {
-        if (_pinned is not null && _pinned.TryGetValue(topic, out var pinnedId) && pinnedId != topicId)
+        if (_pinnedTopicIds is not null && _pinnedTopicIds.TryGetValue(topic, out var pinnedId) && pinnedId != topicId)
         {
             return (ErrorCode.InvalidTopicException, $"The topic '{topic}' was deleted and created again. Restart the application.");
         }
@@ -138,7 +138,7 @@ internal sealed class KeyCalls(ClusterLink cluster, bool pinsTopics)
         return (ErrorCode.None, null);
     }
 
-    private async Task RefreshAsync(CancellationToken cancellation)
+    private async Task TryRefreshMetadataAsync(CancellationToken cancellation)
     {
         try
         {

@@ -56,14 +56,14 @@ public sealed class KeyClient
             throw new ArgumentException("The append id is empty. Give null for a random one.", nameof(appendId));
         }
 
-        keys ??= SerdeOf<TKey>();
-        values ??= SerdeOf<TValue>();
-        var keyBytes = await SerializeAsync(topic, key, keys, cancellation).ConfigureAwait(false);
-        var id = appendId is null ? RandomId() : Encoding.UTF8.GetBytes(appendId);
+        keys ??= GetDefaultSerde<TKey>();
+        values ??= GetDefaultSerde<TValue>();
+        var keyBytes = await SerializeKeyAsync(topic, key, keys, cancellation).ConfigureAwait(false);
+        var id = appendId is null ? CreateRandomAppendId() : Encoding.UTF8.GetBytes(appendId);
         ThrowIfPastLimit(KeyIndexes.CheckLimits(keyBytes.Length, records.Count, id.Length));
         foreach (var record in records)
         {
-            if (Preparation.OfWriting(record.Value, values, new RecordPart(topic, isKey: false, record.Headers), cancellation) is { } preparing)
+            if (Preparation.StartForWrite(record.Value, values, new RecordPart(topic, isKey: false, record.Headers), cancellation) is { } preparing)
             {
                 await preparing.ConfigureAwait(false);
             }
@@ -109,23 +109,23 @@ public sealed class KeyClient
     {
         ArgumentOutOfRangeException.ThrowIfNegative(fromVersion);
         ArgumentOutOfRangeException.ThrowIfNegative(maxRecords);
-        return ReadOnceAsync(topic, key, fromVersion, maxRecords, values, keys, cancellation);
+        return FetchPageAsync(topic, key, fromVersion, maxRecords, values, keys, cancellation);
     }
 
     /// <summary>Reads a key's version and its last committed record, which may be a tombstone. The page is empty if the key has none.</summary>
     /// <exception cref="UnreadableRecordException">The key or value is not what its serde expects.</exception>
     public Task<KeyPage<TKey, TValue>> ReadLatestAsync<TKey, TValue>(
         string topic, TKey key, ISerde<TValue>? values = null, ISerde<TKey>? keys = null, CancellationToken cancellation = default) =>
-        ReadOnceAsync(topic, key, Latest, maxRecords: 1, values, keys, cancellation);
+        FetchPageAsync(topic, key, Latest, maxRecords: 1, values, keys, cancellation);
 
-    private ISerde<T> SerdeOf<T>() => Serdes.For<T>(_cluster.Options.DefaultSerdes);
+    private ISerde<T> GetDefaultSerde<T>() => Serdes.For<T>(_cluster.Options.DefaultSerdes);
 
-    private async Task<KeyPage<TKey, TValue>> ReadOnceAsync<TKey, TValue>(
+    private async Task<KeyPage<TKey, TValue>> FetchPageAsync<TKey, TValue>(
         string topic, TKey key, long fromVersion, int maxRecords, ISerde<TValue>? values, ISerde<TKey>? keys, CancellationToken cancellation)
     {
-        keys ??= SerdeOf<TKey>();
-        var reader = new FetchedRecordReader<TKey, TValue>(keys, values ?? SerdeOf<TValue>());
-        var keyBytes = await SerializeAsync(topic, key, keys, cancellation).ConfigureAwait(false);
+        keys ??= GetDefaultSerde<TKey>();
+        var reader = new FetchedRecordReader<TKey, TValue>(keys, values ?? GetDefaultSerde<TValue>());
+        var keyBytes = await SerializeKeyAsync(topic, key, keys, cancellation).ConfigureAwait(false);
         ThrowIfPastLimit(KeyIndexes.CheckLimits(keyBytes.Length));
         var request = new ReadKeyRequest { Key = keyBytes, FromVersion = fromVersion, MaxRecords = maxRecords, MaxBytes = PageBytes };
         using var response = await _calls.ReadAsync(topic, request, cancellation).ConfigureAwait(false);
@@ -134,7 +134,7 @@ public sealed class KeyClient
         var records = new List<ConsumedRecord<TKey, TValue>>(found.Records.Count);
         while (records.Count < found.Records.Count)
         {
-            var record = Deserialize(reader, partition, keyBytes, found.Records[records.Count], out var preparing);
+            var record = DeserializeRecord(reader, partition, keyBytes, found.Records[records.Count], out var preparing);
             if (preparing is null)
             {
                 records.Add(record);
@@ -150,7 +150,7 @@ public sealed class KeyClient
         return new KeyPage<TKey, TValue>(records, found.Version, nextVersion);
     }
 
-    private static ConsumedRecord<TKey, TValue> Deserialize<TKey, TValue>(
+    private static ConsumedRecord<TKey, TValue> DeserializeRecord<TKey, TValue>(
         FetchedRecordReader<TKey, TValue> reader, TopicPartition partition, byte[] key, ReadKeyResponse.KeyRecord found, out Task? preparing)
     {
         var header = default(RecordBatchHeader) with { BaseTimestamp = found.TimestampMs, LeaderEpoch = found.LeaderEpoch };
@@ -166,17 +166,17 @@ public sealed class KeyClient
         return reader.Read(partition, header, record, found.Offset, out preparing);
     }
 
-    private static async ValueTask<byte[]> SerializeAsync<TKey>(string topic, TKey key, ISerde<TKey> keys, CancellationToken cancellation)
+    private static async ValueTask<byte[]> SerializeKeyAsync<TKey>(string topic, TKey key, ISerde<TKey> keys, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(key);
-        if (Preparation.OfWriting(key, keys, new RecordPart(topic, isKey: true), cancellation) is { } preparing)
+        if (Preparation.StartForWrite(key, keys, new RecordPart(topic, isKey: true), cancellation) is { } preparing)
         {
             await preparing.ConfigureAwait(false);
         }
 
         IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null;
-        using var serialized = SerializedRecord.Of(topic, key, null, keys, Serdes.For<byte[]>(), ref headers);
-        return serialized.Use(headers, partition: null, timestampMs: 0, isPosted: false).Key.ToArray();
+        using var serialized = SerializedRecord.Serialize(topic, key, null, keys, Serdes.For<byte[]>(), ref headers);
+        return serialized.AsOutgoing(headers, partition: null, timestampMs: 0, isPosted: false).Key.ToArray();
     }
 
     private byte[] BuildBatch<TKey, TValue>(
@@ -187,7 +187,7 @@ public sealed class KeyClient
         for (var i = 0; i < records.Count; i++)
         {
             var (value, headers, timestamp) = records[i];
-            using var serialized = SerializedRecord.Of(topic, key, value, keys, values, ref headers);
+            using var serialized = SerializedRecord.Serialize(topic, key, value, keys, values, ref headers);
             // A record that was read, and is appended again, must not pass for a retry of its first append.
             var part = new RecordPart(topic, isKey: false, headers);
             part.RemoveHeader(KeyIndexes.AppendIdHeader);
@@ -198,7 +198,7 @@ public sealed class KeyClient
                 headers = [.. headers, new(KeyIndexes.AppendIdHeader, id)];
             }
 
-            var record = serialized.Use(headers, partition: null, (timestamp ?? now).ToUnixTimeMilliseconds(), isPosted: false);
+            var record = serialized.AsOutgoing(headers, partition: null, (timestamp ?? now).ToUnixTimeMilliseconds(), isPosted: false);
             builder.Add(record.TimestampMs, record.Key, isKeyNull: false, record.Value, !record.HasValue, headers);
             if (builder.UncompressedBytes > _cluster.Options.Producer.MaxRequestBytes)
             {
@@ -212,7 +212,7 @@ public sealed class KeyClient
     }
 
     /// <summary>96 random bits as text. An id has to differ only from the others of its key.</summary>
-    private static byte[] RandomId()
+    private static byte[] CreateRandomAppendId()
     {
         Span<byte> random = stackalloc byte[12];
         Random.Shared.NextBytes(random);

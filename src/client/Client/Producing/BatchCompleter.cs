@@ -25,7 +25,7 @@ internal sealed partial class BatchCompleter(
     /// <summary>Whether what is not written yet is to be dropped, because its transaction ends without it.</summary>
     public bool IsDropping => transactions is { IsDropping: true };
 
-    public static ClientException TransactionEnded() =>
+    public static ClientException CreateTransactionEndedError() =>
         new(ErrorCode.TransactionAbortable, "The record's transaction ended before the record was written.");
 
     /// <summary>Returns and clears the first failure of a posted record.</summary>
@@ -39,35 +39,35 @@ internal sealed partial class BatchCompleter(
 
     public void Complete(PartitionQueue queue, ProducerBatch batch, in BatchResult result)
     {
-        batch.Tried(result.HasResponse);
+        batch.RecordAttempt(result.HasResponse);
         var code = result.Code;
         if (code is ErrorCode.None or ErrorCode.DuplicateSequenceNumber)
         {
             var baseOffset = code == ErrorCode.None ? result.BaseOffset : -1;
-            Acknowledge(queue, batch, baseOffset);
+            AcknowledgeBatch(queue, batch, baseOffset);
         }
         else if (IsDropping)
         {
-            Fail(queue, batch, TransactionEnded());
+            FailBatch(queue, batch, CreateTransactionEndedError());
         }
         else if (code == ErrorCode.MessageTooLarge && batch.Records > 1 && !batch.IsIndivisible)
         {
-            queue.SendHalves(batch);
+            queue.SplitAndRetry(batch);
             batch.Dispose();
         }
         else if (IsRetriableSequenceError(queue, batch, code))
         {
-            Retry(queue, batch, isOutOfOrder: true);
+            RetryBatch(queue, batch, isOutOfOrder: true);
         }
         else if (Errors.IsRetriable(code))
         {
-            leaders.Request();
+            leaders.RequestRefresh();
             SentAgain(logger, queue.Partition, code);
-            Retry(queue, batch, isOutOfOrder: false);
+            RetryBatch(queue, batch, isOutOfOrder: false);
         }
         else
         {
-            Reject(queue, batch, result);
+            HandleRejectedBatch(queue, batch, result);
         }
     }
 
@@ -75,7 +75,7 @@ internal sealed partial class BatchCompleter(
     {
         foreach (var batch in queue.TakeWaiting(onlyExpired: true))
         {
-            Fail(queue, batch, new ClientException(ErrorCode.RequestTimedOut,
+            FailBatch(queue, batch, new ClientException(ErrorCode.RequestTimedOut,
                 $"{queue.Partition} did not acknowledge the record within {options.DeliveryTimeout}, after {batch.Attempts} attempts."));
         }
     }
@@ -87,7 +87,7 @@ internal sealed partial class BatchCompleter(
         {
             foreach (var batch in queue.TakeWaiting(onlyExpired: false))
             {
-                Fail(queue, batch, reason);
+                FailBatch(queue, batch, reason);
             }
         }
     }
@@ -116,10 +116,10 @@ internal sealed partial class BatchCompleter(
 
     public void LogLost(ClientException reason) => Lost(logger, reason.Message);
 
-    private void Acknowledge(PartitionQueue queue, ProducerBatch batch, long baseOffset)
+    private void AcknowledgeBatch(PartitionQueue queue, ProducerBatch batch, long baseOffset)
     {
         _isOutageLogged = false;
-        queue.Returned(batch, isWritten: true);
+        queue.RemoveCompleted(batch, isWritten: true);
         memory.Return(batch.Memory);
         ClientTelemetry.RecordSent(queue.Partition, batch.Records, cluster.Options.Time.GetElapsedTime(batch.CreatedAt));
         batch.Complete(baseOffset);
@@ -142,14 +142,14 @@ internal sealed partial class BatchCompleter(
         return code is ErrorCode.OutOfOrderSequenceNumber or ErrorCode.UnknownProducerId or ErrorCode.InvalidProducerEpoch;
     }
 
-    private void Retry(PartitionQueue queue, ProducerBatch batch, bool isOutOfOrder)
+    private void RetryBatch(PartitionQueue queue, ProducerBatch batch, bool isOutOfOrder)
     {
         ClientTelemetry.CountRetried(queue.Partition, batch.Records);
-        queue.SendAgain(batch, cluster.Backoff.After(batch.Attempts), isOutOfOrder);
+        queue.QueueRetry(batch, cluster.Backoff.GetDelay(batch.Attempts), isOutOfOrder);
     }
 
     /// <summary>A broker rejects the whole batch if it rejects one record. Fails only the records that it names, and retries the others.</summary>
-    private void Reject(PartitionQueue queue, ProducerBatch batch, BatchResult result)
+    private void HandleRejectedBatch(PartitionQueue queue, ProducerBatch batch, BatchResult result)
     {
         ClientException CreateRejectionError(string? reason) =>
             new(result.Code, $"{queue.Partition} refuses the record: {reason ?? result.Message ?? result.Code.ToString()}");
@@ -160,23 +160,23 @@ internal sealed partial class BatchCompleter(
         if (errors.Count > 0 && errors.Count < batch.Records && !batch.IsIndivisible)
         {
             ReportFailure(batch, errors.Count, errors[errors.Keys.Min()]);
-            queue.SendOthers(batch, errors);
+            queue.RetryWithoutRejected(batch, errors);
             batch.Dispose();
             return;
         }
 
         var hasOneReason = errors.Values.DistinctBy(error => error.Message).Count() == 1;
         var batchError = hasOneReason ? errors.Values.First() : CreateRejectionError(reason: null);
-        Fail(queue, batch, batchError);
+        FailBatch(queue, batch, batchError);
     }
 
-    private void Fail(PartitionQueue queue, ProducerBatch batch, ClientException reason)
+    private void FailBatch(PartitionQueue queue, ProducerBatch batch, ClientException reason)
     {
         ReportFailure(batch, batch.Records, reason);
         memory.Return(batch.Memory);
         batch.Fail(reason);
         // Remove the batch last, so that a flush that no longer finds it already sees its failure.
-        queue.Returned(batch, isWritten: false);
+        queue.RemoveCompleted(batch, isWritten: false);
         batch.Dispose();
     }
 

@@ -3,46 +3,46 @@ using Milena.Model;
 namespace Milena.Client;
 
 /// <summary>Refreshes a producer's partition leaders while it sends, so that an unresponsive broker does not delay the other brokers.</summary>
-/// <remarks>Any thread may call <see cref="Request"/>. The rest is for the sender's loop.</remarks>
+/// <remarks>Any thread may call <see cref="RequestRefresh"/>. The rest is for the sender's loop.</remarks>
 internal sealed class LeaderRefresher(ClusterLink cluster, SenderSignal signal, CancellationToken stopping)
 {
     private volatile bool _isRequested;
-    private Task? _refreshing;
+    private Task? _refreshTask;
     private long? _refreshedAt;
 
     /// <summary>Null if the partition has no leader whose address is known.</summary>
-    public int? LeaderOf(TopicPartition partition)
+    public int? FindLeader(TopicPartition partition)
     {
         var view = cluster.View;
         var leader = view.Topics.GetValueOrDefault(partition.Topic)?.Find(partition.Partition)?.Leader ?? -1;
         return leader >= 0 && view.Brokers.ContainsKey(leader) ? leader : null;
     }
 
-    public void Request() => _isRequested = true;
+    public void RequestRefresh() => _isRequested = true;
 
     /// <summary>Returns a completed task. It carries the failure of a refresh that has ended since the last call.</summary>
     public Task TakeResult()
     {
-        if (_refreshing is not { IsCompleted: true } ended)
+        if (_refreshTask is not { IsCompleted: true } ended)
         {
             return Task.CompletedTask;
         }
 
-        _refreshing = null;
+        _refreshTask = null;
         return ended;
     }
 
     public void StartIfDue()
     {
         var isDue = _isRequested || cluster.IsStale;
-        if (_refreshing is null && isDue)
+        if (_refreshTask is null && isDue)
         {
             _isRequested = false;
-            _refreshing = RefreshAsync();
+            _refreshTask = RefreshAfterBackoffAsync();
         }
     }
 
-    private async Task RefreshAsync()
+    private async Task RefreshAfterBackoffAsync()
     {
         var time = cluster.Options.Time;
         try

@@ -7,15 +7,15 @@ internal sealed class MemoryBudget
 {
     private readonly long _capacity;
     private readonly Lock _lock = new();
-    private readonly Queue<(long Bytes, TaskCompletionSource Waiter)> _waiting = new();
+    private readonly Queue<(long Bytes, TaskCompletionSource Waiter)> _waiters = new();
     private readonly MemoryReservation? _shared;
-    private long _free;
+    private long _freeBytes;
 
     /// <param name="shared">Counts the bytes in a node's budget, and lowers the capacity while that is short.</param>
     public MemoryBudget(long capacity, MemoryReservation? shared)
     {
         _capacity = capacity;
-        _free = capacity;
+        _freeBytes = capacity;
         _shared = shared;
     }
 
@@ -25,12 +25,12 @@ internal sealed class MemoryBudget
         lock (_lock)
         {
             var bytes = Math.Min(wanted, _capacity);
-            if (_waiting.Count > 0 || !HasSpaceFor(bytes))
+            if (_waiters.Count > 0 || !HasSpaceFor(bytes))
             {
                 return false;
             }
 
-            Take(bytes);
+            ReserveBytes(bytes);
             return true;
         }
     }
@@ -42,14 +42,14 @@ internal sealed class MemoryBudget
         TaskCompletionSource waiter;
         lock (_lock)
         {
-            if (_waiting.Count == 0 && HasSpaceFor(bytes))
+            if (_waiters.Count == 0 && HasSpaceFor(bytes))
             {
-                Take(bytes);
+                ReserveBytes(bytes);
                 return ValueTask.CompletedTask;
             }
 
             waiter = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-            _waiting.Enqueue((bytes, waiter));
+            _waiters.Enqueue((bytes, waiter));
         }
 
         return new ValueTask(WaitForSpaceAsync(waiter, cancellation));
@@ -59,29 +59,29 @@ internal sealed class MemoryBudget
     {
         lock (_lock)
         {
-            _free += Math.Min(given, _capacity);
+            _freeBytes += Math.Min(given, _capacity);
             _shared?.Shrink(given);
-            while (_waiting.TryPeek(out var next))
+            while (_waiters.TryPeek(out var next))
             {
                 if (!HasSpaceFor(next.Bytes) && !next.Waiter.Task.IsCanceled)
                 {
                     break;
                 }
 
-                _waiting.Dequeue();
+                _waiters.Dequeue();
                 if (next.Waiter.TrySetResult())
                 {
-                    Take(next.Bytes);
+                    ReserveBytes(next.Bytes);
                 }
             }
         }
     }
 
-    private bool HasSpaceFor(long bytes) => _free >= bytes && _shared is not { IsBufferFull: true };
+    private bool HasSpaceFor(long bytes) => _freeBytes >= bytes && _shared is not { IsBufferFull: true };
 
-    private void Take(long bytes)
+    private void ReserveBytes(long bytes)
     {
-        _free -= bytes;
+        _freeBytes -= bytes;
         _shared?.Overdraw(bytes);
     }
 

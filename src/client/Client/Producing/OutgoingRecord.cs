@@ -57,7 +57,7 @@ internal readonly ref struct OutgoingRecord
     /// <summary>The size that the record reserves in the producer's buffer.</summary>
     public int Bytes { get; }
 
-    public OutgoingRecord With(IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
+    public OutgoingRecord WithHeaders(IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
     {
         if (ReferenceEquals(headers, Headers))
         {
@@ -68,7 +68,7 @@ internal readonly ref struct OutgoingRecord
     }
 
     /// <summary>Copies the key and value, for a record that must wait before it is added to a batch.</summary>
-    public OwnedRecord Keep()
+    public OwnedRecord ToOwned()
     {
         var key = HasKey ? Key.ToArray() : null;
         var value = HasValue ? Value.ToArray() : null;
@@ -80,5 +80,5 @@ internal readonly ref struct OutgoingRecord
 internal sealed record OwnedRecord(
     byte[]? Key, byte[]? Value, IReadOnlyList<KeyValuePair<string, byte[]?>>? Headers, int? Partition, long TimestampMs, bool IsPosted)
 {
-    public OutgoingRecord Use() => new(Key, Key is not null, Value, Value is not null, Headers, Partition, TimestampMs, IsPosted);
+    public OutgoingRecord AsOutgoing() => new(Key, Key is not null, Value, Value is not null, Headers, Partition, TimestampMs, IsPosted);
 }

@@ -11,21 +11,21 @@ namespace Milena.Client;
 internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions options, TimeProvider time)
 {
     private readonly Lock _lock = new();
-    private readonly Queue<ProducerBatch> _full = new();
+    private readonly Queue<ProducerBatch> _fullBatches = new();
     private readonly List<ProducerBatch> _inFlight = [];
     private readonly List<ProducerBatch> _retries = [];
-    private ProducerBatch? _open;
-    private int _batchBytes = options.BatchBytes;
-    private int _lastBytes;
+    private ProducerBatch? _openBatch;
+    private int _maxBatchBytes = options.BatchBytes;
+    private int _lastBatchBytes;
     private int _nextSequence;
-    private long _sent;
+    private long _sentBatchCount;
     private bool _needsSequences = options.Idempotent;
 
     /// <summary>
     /// Whether the broker has accepted a batch of the current sequence. Until then it accepts any sequence number, even the second
     /// batch without the first.
     /// </summary>
-    private bool _isKnown = !options.Idempotent;
+    private bool _isSequenceEstablished = !options.Idempotent;
     private long _pausedUntil = long.MinValue;
     private int _leader = -1;
 
@@ -57,13 +57,13 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         {
             lock (_lock)
             {
-                return _open is null && _full.Count + _inFlight.Count + _retries.Count == 0;
+                return _openBatch is null && _fullBatches.Count + _inFlight.Count + _retries.Count == 0;
             }
         }
     }
 
     /// <summary>Whether a batch collects records.</summary>
-    public bool IsCollecting => Volatile.Read(ref _open) is not null;
+    public bool IsCollecting => Volatile.Read(ref _openBatch) is not null;
 
     /// <summary>The number of batches that wait to be sent.</summary>
     public int Waiting
@@ -72,7 +72,7 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         {
             lock (_lock)
             {
-                return _full.Count + _retries.Count + (_open is null ? 0 : 1);
+                return _fullBatches.Count + _retries.Count + (_openBatch is null ? 0 : 1);
             }
         }
     }
@@ -82,7 +82,7 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     {
         lock (_lock)
         {
-            return _open is { } open && !HasCapacity(open, bytes);
+            return _openBatch is { } open && !HasCapacity(open, bytes);
         }
     }
 
@@ -93,16 +93,16 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         lock (_lock)
         {
             closed = null;
-            if (_open is { } open && !HasCapacity(open, record.Bytes))
+            if (_openBatch is { } open && !HasCapacity(open, record.Bytes))
             {
-                _full.Enqueue(open);
+                _fullBatches.Enqueue(open);
                 closed = open;
-                _open = null;
+                _openBatch = null;
             }
 
-            isNewBatch = _open is null;
-            _open ??= new ProducerBatch(partition, options, time.GetTimestamp(), Math.Max(record.Bytes, _lastBytes));
-            return new Appended(_open, _open.Add(record));
+            isNewBatch = _openBatch is null;
+            _openBatch ??= new ProducerBatch(partition, options, time.GetTimestamp(), Math.Max(record.Bytes, _lastBatchBytes));
+            return new Appended(_openBatch, _openBatch.Add(record));
         }
     }
 
@@ -112,21 +112,21 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     {
         lock (_lock)
         {
-            if (_open is { } open && !HasCapacity(open, bytes, run.Count))
+            if (_openBatch is { } open && !HasCapacity(open, bytes, run.Count))
             {
-                _full.Enqueue(open);
-                _open = null;
+                _fullBatches.Enqueue(open);
+                _openBatch = null;
             }
 
-            _open ??= new ProducerBatch(partition, options, time.GetTimestamp(), Math.Max(bytes, _lastBytes));
-            _open.IsIndivisible = true;
+            _openBatch ??= new ProducerBatch(partition, options, time.GetTimestamp(), Math.Max(bytes, _lastBatchBytes));
+            _openBatch.IsIndivisible = true;
             short index = 0;
             foreach (var record in run)
             {
-                index = _open.Add(record.Use());
+                index = _openBatch.Add(record.AsOutgoing());
             }
 
-            return new Appended(_open, index);
+            return new Appended(_openBatch, index);
         }
     }
 
@@ -175,22 +175,22 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
                     return null;
                 }
 
-                return Leave(TakeFirst(_retries));
+                return MarkInFlight(TakeFirst(_retries));
             }
 
             // Count the in-flight limit from the oldest pending batch, because a broker detects duplicates only among the last few batches.
-            var maxInFlight = _isKnown ? options.MaxInFlight : 1;
-            if (_inFlight.Count > 0 && _sent - _inFlight[0].Place >= maxInFlight)
+            var maxInFlight = _isSequenceEstablished ? options.MaxInFlight : 1;
+            if (_inFlight.Count > 0 && _sentBatchCount - _inFlight[0].Place >= maxInFlight)
             {
                 return null;
             }
 
-            if (_full.TryDequeue(out var full))
+            if (_fullBatches.TryDequeue(out var full))
             {
-                return Leave(full);
+                return MarkInFlight(full);
             }
 
-            if (_open is not { } open)
+            if (_openBatch is not { } open)
             {
                 return null;
             }
@@ -208,19 +208,19 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
                 return null;
             }
 
-            _open = null;
-            return Leave(open);
+            _openBatch = null;
+            return MarkInFlight(open);
         }
     }
 
     /// <summary>Call it when a batch has its final result.</summary>
     /// <param name="isWritten">Whether the broker has it.</param>
-    public void Returned(ProducerBatch batch, bool isWritten)
+    public void RemoveCompleted(ProducerBatch batch, bool isWritten)
     {
         lock (_lock)
         {
             _inFlight.Remove(batch);
-            _isKnown |= isWritten;
+            _isSequenceEstablished |= isWritten;
         }
     }
 
@@ -229,12 +229,12 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     /// The broker rejected the batch's sequence. If no earlier batch is pending, either one was given up or the broker has lost the producer's state,
     /// so the sequences must restart.
     /// </param>
-    public void SendAgain(ProducerBatch batch, TimeSpan pause, bool isOutOfOrder = false)
+    public void QueueRetry(ProducerBatch batch, TimeSpan pause, bool isOutOfOrder = false)
     {
         lock (_lock)
         {
             _inFlight.Remove(batch);
-            if (isOutOfOrder && !_inFlight.Concat(_retries).Any(other => IsBefore(other, batch)))
+            if (isOutOfOrder && !_inFlight.Concat(_retries).Any(other => HasEarlierSequence(other, batch)))
             {
                 _needsSequences = true;
             }
@@ -245,22 +245,22 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     }
 
     /// <summary>Splits a batch that is too large for the topic, and retries both halves. Also lowers the size of later batches.</summary>
-    public void SendHalves(ProducerBatch batch)
+    public void SplitAndRetry(ProducerBatch batch)
     {
         lock (_lock)
         {
-            _batchBytes = Math.Min(_batchBytes, batch.UncompressedBytes / 2);
+            _maxBatchBytes = Math.Min(_maxBatchBytes, batch.UncompressedBytes / 2);
             var (first, second) = batch.Split();
-            Replace(batch, first, second);
+            ReplaceWithRetries(batch, first, second);
         }
     }
 
     /// <summary>Fails records that the broker refuses, and sends the others of their batch again.</summary>
-    public void SendOthers(ProducerBatch batch, IReadOnlyDictionary<int, ClientException> failures)
+    public void RetryWithoutRejected(ProducerBatch batch, IReadOnlyDictionary<int, ClientException> failures)
     {
         lock (_lock)
         {
-            Replace(batch, batch.FailSome(failures));
+            ReplaceWithRetries(batch, batch.FailRecords(failures));
         }
     }
 
@@ -271,12 +271,12 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
         {
             Producer = producer;
             _needsSequences = false;
-            _isKnown = false;
+            _isSequenceEstablished = false;
             _nextSequence = 0;
             foreach (var batch in _retries)
             {
                 batch.Place = -1;
-                Number(batch);
+                AssignSequence(batch);
             }
         }
     }
@@ -295,13 +295,13 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     {
         lock (_lock)
         {
-            return _inFlight.Concat(_retries).Any(other => other != batch && IsBefore(other, batch));
+            return _inFlight.Concat(_retries).Any(other => other != batch && HasEarlierSequence(other, batch));
         }
     }
 
     /// <summary>
-    /// Takes the batches that are not in flight, so that they can be failed. They stay in <see cref="All"/> until
-    /// <see cref="Returned"/> is called for them.
+    /// Takes the batches that are not in flight, so that they can be failed. They stay in <see cref="GetIncompleteBatches"/> until
+    /// <see cref="RemoveCompleted"/> is called for them.
     /// </summary>
     /// <param name="onlyExpired">
     /// Takes only batches older than <see cref="ProducerOptions.DeliveryTimeout"/>. Batches in flight wait for their response first.
@@ -316,15 +316,15 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
                 taken.Add(TakeFirst(_retries));
             }
 
-            while (_full.TryPeek(out var full) && ShouldTake(full))
+            while (_fullBatches.TryPeek(out var full) && ShouldTake(full))
             {
-                taken.Add(_full.Dequeue());
+                taken.Add(_fullBatches.Dequeue());
             }
 
-            if (_open is { } open && ShouldTake(open))
+            if (_openBatch is { } open && ShouldTake(open))
             {
                 taken.Add(open);
-                _open = null;
+                _openBatch = null;
             }
 
             _inFlight.AddRange(taken);
@@ -335,14 +335,14 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     }
 
     /// <summary>All batches without a final result.</summary>
-    public List<ProducerBatch> All()
+    public List<ProducerBatch> GetIncompleteBatches()
     {
         lock (_lock)
         {
-            List<ProducerBatch> batches = [.. _inFlight, .. _retries, .. _full];
-            if (_open is not null)
+            List<ProducerBatch> batches = [.. _inFlight, .. _retries, .. _fullBatches];
+            if (_openBatch is not null)
             {
-                batches.Add(_open);
+                batches.Add(_openBatch);
             }
 
             return batches;
@@ -350,7 +350,7 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     }
 
     private bool HasCapacity(ProducerBatch batch, int bytes, int records = 1) =>
-        batch.UncompressedBytes + bytes <= _batchBytes && batch.Records + records <= ProducerBatch.MaxRecords;
+        batch.UncompressedBytes + bytes <= _maxBatchBytes && batch.Records + records <= ProducerBatch.MaxRecords;
 
     private static ProducerBatch TakeFirst(List<ProducerBatch> batches)
     {
@@ -360,11 +360,11 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     }
 
     // Sequences have 31 bits, and wrap around. The shift moves the sign of the 31-bit difference into the sign bit.
-    private static bool IsBefore(ProducerBatch batch, ProducerBatch other) => (batch.BaseSequence - other.BaseSequence) << 1 < 0;
+    private static bool HasEarlierSequence(ProducerBatch batch, ProducerBatch other) => (batch.BaseSequence - other.BaseSequence) << 1 < 0;
 
     private bool IsExpired(ProducerBatch batch) => time.GetElapsedTime(batch.CreatedAt) > options.DeliveryTimeout;
 
-    private void Replace(ProducerBatch batch, params ReadOnlySpan<ProducerBatch> parts)
+    private void ReplaceWithRetries(ProducerBatch batch, params ReadOnlySpan<ProducerBatch> parts)
     {
         _inFlight.Remove(batch);
         _retries.InsertRange(FindRetryIndex(batch), parts);
@@ -373,30 +373,30 @@ internal sealed class PartitionQueue(TopicPartition partition, ProducerOptions o
     /// <summary>Where to insert a batch so that the retries stay in sequence order.</summary>
     private int FindRetryIndex(ProducerBatch batch)
     {
-        var index = _retries.FindIndex(other => IsBefore(batch, other));
+        var index = _retries.FindIndex(other => HasEarlierSequence(batch, other));
         return index < 0 ? _retries.Count : index;
     }
 
-    private ProducerBatch Leave(ProducerBatch batch)
+    private ProducerBatch MarkInFlight(ProducerBatch batch)
     {
         if (batch.BaseSequence < 0)
         {
-            Number(batch);
+            AssignSequence(batch);
         }
 
         if (batch.Place < 0)
         {
             // A retried batch keeps its place: it may have been written before the later batches, and the broker's duplicate
             // window counts from there.
-            batch.Place = _sent++;
+            batch.Place = _sentBatchCount++;
         }
 
         _inFlight.Add(batch);
-        _lastBytes = batch.UncompressedBytes;
+        _lastBatchBytes = batch.UncompressedBytes;
         return batch;
     }
 
-    private void Number(ProducerBatch batch)
+    private void AssignSequence(ProducerBatch batch)
     {
         batch.BaseSequence = _nextSequence;
         _nextSequence = RecordBatchHeader.AddSequence(_nextSequence, batch.Records);

@@ -18,7 +18,7 @@ public delegate int? Partitioner(string topic, ReadOnlySpan<byte> key, bool hasK
 /// </remarks>
 public static class Partitioners
 {
-    private const uint Fnv1aStart = 0x811C9DC5;
+    private const uint Fnv1aOffsetBasis = 0x811C9DC5;
     private const uint Fnv1aPrime = 0x01000193;
 
     /// <summary>The Java client's, and the default here.</summary>
@@ -29,25 +29,25 @@ public static class Partitioners
     public static Partitioner Murmur2 { get; } = static (_, key, _, partitions) => Murmur2Hash.PartitionOf(key, partitions);
 
     /// <summary>The default of librdkafka, and so of Confluent's clients for .NET, Go and Python. Empty keys go to any partition, too.</summary>
-    public static Partitioner ConsistentRandom { get; } = static (_, key, _, partitions) => key.Length > 0 ? OfCrc32(key, partitions) : null;
+    public static Partitioner ConsistentRandom { get; } = static (_, key, _, partitions) => key.Length > 0 ? PartitionByCrc32(key, partitions) : null;
 
     /// <summary>As <see cref="ConsistentRandom"/>, but all records with an empty key or none go to one partition.</summary>
-    public static Partitioner Consistent { get; } = static (_, key, _, partitions) => OfCrc32(key, partitions);
+    public static Partitioner Consistent { get; } = static (_, key, _, partitions) => PartitionByCrc32(key, partitions);
 
     /// <summary>Sarama's default.</summary>
-    public static Partitioner Fnv1aRandom { get; } = static (_, key, hasKey, partitions) => hasKey ? OfFnv1a(key, partitions) : null;
+    public static Partitioner Fnv1aRandom { get; } = static (_, key, hasKey, partitions) => hasKey ? PartitionByFnv1a(key, partitions) : null;
 
     /// <summary>As <see cref="Fnv1aRandom"/>, but all records without a key go to one partition.</summary>
-    public static Partitioner Fnv1a { get; } = static (_, key, _, partitions) => OfFnv1a(key, partitions);
+    public static Partitioner Fnv1a { get; } = static (_, key, _, partitions) => PartitionByFnv1a(key, partitions);
 
     /// <summary>Ignores keys (<c>partitioner.ignore.keys</c>).</summary>
     public static Partitioner Random { get; } = static (_, _, _, _) => null;
 
-    private static int OfCrc32(ReadOnlySpan<byte> key, int partitions) => (int)(Crc32.HashToUInt32(key) % (uint)partitions);
+    private static int PartitionByCrc32(ReadOnlySpan<byte> key, int partitions) => (int)(Crc32.HashToUInt32(key) % (uint)partitions);
 
-    private static int OfFnv1a(ReadOnlySpan<byte> key, int partitions)
+    private static int PartitionByFnv1a(ReadOnlySpan<byte> key, int partitions)
     {
-        var hash = Fnv1aStart;
+        var hash = Fnv1aOffsetBasis;
         foreach (var value in key)
         {
             hash = (hash ^ value) * Fnv1aPrime;

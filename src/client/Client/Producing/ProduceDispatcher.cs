@@ -35,36 +35,36 @@ internal sealed class ProduceDispatcher(
             }
 
             _inFlight.AddOrUpdate(leader, 1, static (_, count) => count + 1);
-            _ = SendAsync(leader, batches[start..end]);
+            _ = SendProduceRequestAsync(leader, batches[start..end]);
             start = end;
         }
     }
 
     // Nothing awaits this task, so every error must be passed to the records' callers.
-    private async Task SendAsync(int leader, List<ReadyBatch> batches)
+    private async Task SendProduceRequestAsync(int leader, List<ReadyBatch> batches)
     {
         try
         {
             var view = cluster.View;
-            var sending = await EnqueueAsync(leader, RequestOf(batches, view)).ConfigureAwait(false);
+            var sending = await EnqueueOnConnectionAsync(leader, CreateProduceRequest(batches, view)).ConfigureAwait(false);
             if (options.Acks == 0)
             {
                 await sending.ConfigureAwait(false);
-                CompleteAll(batches, new BatchResult(ErrorCode.None));
+                CompleteBatches(batches, new BatchResult(ErrorCode.None));
                 return;
             }
 
             using var response = await ((Task<Answer<ProduceResponse>>)sending).ConfigureAwait(false);
             foreach (var (queue, batch) in batches)
             {
-                completer.Complete(queue, batch, ResultOf(queue.Partition, response.Message, view));
+                completer.Complete(queue, batch, FindPartitionResult(queue.Partition, response.Message, view));
             }
         }
         catch (Exception e) when (Errors.IsLostConnection(e))
         {
-            leaders.Request();
+            leaders.RequestRefresh();
             cluster.MarkUnresponsive(leader);
-            CompleteAll(batches, new BatchResult(ErrorCode.NetworkException, e.Message, HasResponse: false));
+            CompleteBatches(batches, new BatchResult(ErrorCode.NetworkException, e.Message, HasResponse: false));
         }
         catch (Exception e)
         {
@@ -73,7 +73,7 @@ internal sealed class ProduceDispatcher(
                 NotSupportedException or OperationCanceledException or ObjectDisposedException => ErrorCode.UnsupportedVersion,
                 _ => ErrorCode.UnknownServerError,
             };
-            CompleteAll(batches, new BatchResult(code, e.Message, HasResponse: false));
+            CompleteBatches(batches, new BatchResult(code, e.Message, HasResponse: false));
         }
         finally
         {
@@ -86,7 +86,7 @@ internal sealed class ProduceDispatcher(
         }
     }
 
-    private ProduceRequest RequestOf(List<ReadyBatch> batches, ClusterView view) => new()
+    private ProduceRequest CreateProduceRequest(List<ReadyBatch> batches, ClusterView view) => new()
     {
         TransactionalId = options.TransactionalId,
         Acks = options.Acks,
@@ -100,7 +100,7 @@ internal sealed class ProduceDispatcher(
                 PartitionData = [.. topic.Select(ready => new ProduceRequest.PartitionProduceData
                 {
                     Index = ready.Queue.Partition.Partition,
-                    Records = new Records(ready.Batch.Bytes(ready.Queue.Producer.Id, ready.Queue.Producer.Epoch))
+                    Records = new Records(ready.Batch.GetBytesToSend(ready.Queue.Producer.Id, ready.Queue.Producer.Epoch))
                 })],
             }),
         ],
@@ -108,7 +108,7 @@ internal sealed class ProduceDispatcher(
 
     /// <summary>Completes when the request is queued on its connection, which fixes its order.</summary>
     /// <returns>A task that completes with the response. With acks=0, it completes when the request is written.</returns>
-    private async Task<Task> EnqueueAsync(int leader, ProduceRequest request)
+    private async Task<Task> EnqueueOnConnectionAsync(int leader, ProduceRequest request)
     {
         var connecting = cluster.ConnectAsync(leader, ConnectionUse.Producing, cluster.Closing);
         var mustWait = !connecting.IsCompleted;
@@ -122,7 +122,7 @@ internal sealed class ProduceDispatcher(
             var connection = await connecting.ConfigureAwait(false);
             if (options.Acks == 0)
             {
-                return WriteAsync(connection, request);
+                return WriteWithoutAckAsync(connection, request);
             }
 
             return connection.AskAsync<ProduceResponse>(ApiKey.Produce, request, cluster.Options.RequestTimeout, cluster.Closing);
@@ -137,7 +137,7 @@ internal sealed class ProduceDispatcher(
         }
     }
 
-    private async Task WriteAsync(IBrokerConnection connection, ProduceRequest request)
+    private async Task WriteWithoutAckAsync(IBrokerConnection connection, ProduceRequest request)
     {
         try
         {
@@ -153,7 +153,7 @@ internal sealed class ProduceDispatcher(
     }
 
     /// <param name="view">The view that the request was made from. Newer versions of the response name a topic only by its id.</param>
-    private static BatchResult ResultOf(TopicPartition partition, ProduceResponse response, ClusterView view)
+    private static BatchResult FindPartitionResult(TopicPartition partition, ProduceResponse response, ClusterView view)
     {
         var topicId = view.Topics.GetValueOrDefault(partition.Topic)?.Id;
         foreach (var topic in response.Responses)
@@ -176,7 +176,7 @@ internal sealed class ProduceDispatcher(
         return new BatchResult(ErrorCode.NetworkException, "The broker's response leaves the partition out.");
     }
 
-    private void CompleteAll(List<ReadyBatch> batches, BatchResult result)
+    private void CompleteBatches(List<ReadyBatch> batches, BatchResult result)
     {
         foreach (var (queue, batch) in batches)
         {

@@ -14,23 +14,23 @@ public sealed partial class Producer
     internal async Task<int> SendRunAsync(string topic, byte[] key, IEnumerable<RunRecord> records, CancellationToken cancellation)
     {
         IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null;
-        var activity = StartSending(topic, ref headers);
+        var activity = StartSendActivity(topic, ref headers);
         var count = 0;
-        await End(activity, AppendRunAndWaitAsync()).ConfigureAwait(false);
+        await TrackSendActivity(activity, AppendRunAndWaitAsync()).ConfigureAwait(false);
         return count;
 
         async ValueTask<RecordPosition> AppendRunAndWaitAsync()
         {
-            var run = TakeRun(key, records);
+            var run = TakeRecordsForOneBatch(key, records);
             count = run.Count;
-            var accumulator = AccumulatorOf(topic, run[0].Use());
+            var accumulator = GetAccumulatorForSend(topic, run[0].AsOutgoing());
             var last = await accumulator.AppendRunAsync(run, cancellation).ConfigureAwait(false);
             var acknowledgement = new ValueTask<RecordPosition>(last.Batch, last.Index);
             return await acknowledgement.AsTask().WaitAsync(cancellation).ConfigureAwait(false);
         }
     }
 
-    private List<OwnedRecord> TakeRun(byte[] key, IEnumerable<RunRecord> records)
+    private List<OwnedRecord> TakeRecordsForOneBatch(byte[] key, IEnumerable<RunRecord> records)
     {
         var maxBytes = Math.Min(Math.Min(_options.BatchBytes, _options.MaxRequestBytes), _options.BufferBytes);
         long bytes = RecordBatchHeader.Size;
@@ -45,7 +45,7 @@ public sealed partial class Producer
                 break;
             }
 
-            run.Add(record.Keep());
+            run.Add(record.ToOwned());
         }
 
         return run;

@@ -58,16 +58,16 @@ public sealed partial class Producer
         string topic, TKey? key, TValue? value, ISerde<TKey> keys, ISerde<TValue> values, string? id,
         IReadOnlyList<KeyValuePair<string, byte[]?>>? headers, CancellationToken cancellation)
     {
-        var accumulator = AccumulatorOf(topic);
-        var activity = StartSending(topic, ref headers);
+        var accumulator = GetAccumulatorForSend(topic);
+        var activity = StartSendActivity(topic, ref headers);
         var sending = AppendAndWaitAsync(accumulator, CreateScheduleRecordAsync(), cancellation);
-        return End(activity, new ValueTask<RecordPosition>(sending));
+        return TrackSendActivity(activity, new ValueTask<RecordPosition>(sending));
 
         async Task<OwnedRecord> CreateScheduleRecordAsync()
         {
             var (target, partitions) = await _scheduleTargets.FindAsync(topic, cancellation).ConfigureAwait(false);
-            var preparing = PreparationOf(target, key, value, keys, values, headers, cancellation) ?? Task.CompletedTask;
-            var record = await MakeAsync(preparing, target, key, value, keys, values, headers, partition: null, TimeOf(null), isPosted: false)
+            var preparing = PrepareSerdes(target, key, value, keys, values, headers, cancellation) ?? Task.CompletedTask;
+            var record = await SerializeWhenPreparedAsync(preparing, target, key, value, keys, values, headers, partition: null, ResolveTimestampMs(null), isPosted: false)
                 .ConfigureAwait(false);
             if (id is not null)
             {

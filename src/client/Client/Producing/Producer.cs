@@ -7,7 +7,7 @@ namespace Milena.Client;
 /// <summary>Collects records into batches and sends them. Thread-safe.</summary>
 public sealed partial class Producer : IAsyncDisposable
 {
-    private const int MaxRecognised = 5;
+    private const int MaxIdempotentInFlight = 5;
 
     private readonly ClusterLink _cluster;
     private readonly ProducerOptions _options;
@@ -29,10 +29,10 @@ public sealed partial class Producer : IAsyncDisposable
                 $"An idempotent producer needs acks -1, not {_options.Acks}: set {nameof(ProducerOptions.Idempotent)} to false for other acks.");
         }
 
-        if (_options.Idempotent && _options.MaxInFlight > MaxRecognised)
+        if (_options.Idempotent && _options.MaxInFlight > MaxIdempotentInFlight)
         {
             throw new ArgumentException(
-                $"Brokers recognise the last {MaxRecognised} batches of an idempotent producer when they are sent again: "
+                $"Brokers recognise the last {MaxIdempotentInFlight} batches of an idempotent producer when they are sent again: "
                     + $"{nameof(ProducerOptions.MaxInFlight)} may be no more than that, and is {_options.MaxInFlight}.");
         }
 
@@ -95,7 +95,7 @@ public sealed partial class Producer : IAsyncDisposable
         DateTimeOffset? timestamp = null,
         CancellationToken cancellation = default) =>
         SendAsync(topic,
-            new OutgoingRecord(key, key is not null, value, value is not null, headers, partition, TimeOf(timestamp), isPosted: false), cancellation);
+            new OutgoingRecord(key, key is not null, value, value is not null, headers, partition, ResolveTimestampMs(timestamp), isPosted: false), cancellation);
 
     /// <summary>
     /// Sends one record without waiting until it is acknowledged; <see cref="FlushAsync"/> reports whether all were. For many records in a row.
@@ -112,12 +112,12 @@ public sealed partial class Producer : IAsyncDisposable
         DateTimeOffset? timestamp = null,
         CancellationToken cancellation = default) =>
         PostAsync(topic,
-            new OutgoingRecord(key, key is not null, value, value is not null, headers, partition, TimeOf(timestamp), isPosted: true), cancellation);
+            new OutgoingRecord(key, key is not null, value, value is not null, headers, partition, ResolveTimestampMs(timestamp), isPosted: true), cancellation);
 
     /// <summary>Returns the partition count of a topic. A missing topic is waited for, and created if the brokers auto-create topics.</summary>
     /// <exception cref="ClientException">There is no such topic, or no broker, within <see cref="ClientOptions.CallTimeout"/>.</exception>
     public async Task<int> CountPartitionsAsync(string topic, CancellationToken cancellation = default) =>
-        (await _cluster.TopicAsync(topic, cancellation).ConfigureAwait(false)).Partitions.Length;
+        (await _cluster.GetTopicAsync(topic, cancellation).ConfigureAwait(false)).Partitions.Length;
 
     /// <summary>
     /// Sends what is collected without waiting for more, and completes when each record before this call is acknowledged or has failed.
@@ -129,7 +129,7 @@ public sealed partial class Producer : IAsyncDisposable
     /// </exception>
     public async Task FlushAsync(CancellationToken cancellation = default)
     {
-        await SettleAsync(cancellation).ConfigureAwait(false);
+        await WaitForPendingRecordsAsync(cancellation).ConfigureAwait(false);
         if (_sender.Completer.TakePostFailure() is { } failure)
         {
             throw new ClientException(failure.Code, failure.Message, failure);
@@ -142,7 +142,7 @@ public sealed partial class Producer : IAsyncDisposable
     /// <summary>Waits for all records, and throws no failure. The caller learns of those from its transaction, or topic by topic.</summary>
     internal async Task WriteAllAsync(CancellationToken cancellation)
     {
-        await SettleAsync(cancellation).ConfigureAwait(false);
+        await WaitForPendingRecordsAsync(cancellation).ConfigureAwait(false);
         _ = _sender.Completer.TakePostFailure();
     }
 
@@ -151,13 +151,13 @@ public sealed partial class Producer : IAsyncDisposable
     {
         // Drop the buffered records first: other records may be waiting for their memory, which would stay in use for minutes if the
         // cluster does not respond.
-        _sender.Completer.FailWaiting(Queues, BatchCompleter.TransactionEnded());
+        _sender.Completer.FailWaiting(Queues, BatchCompleter.CreateTransactionEndedError());
         foreach (var accumulator in _accumulators.Values)
         {
             await accumulator.WhenAppendedAsync(cancellation).ConfigureAwait(false);
         }
 
-        _sender.Completer.FailWaiting(Queues, BatchCompleter.TransactionEnded());
+        _sender.Completer.FailWaiting(Queues, BatchCompleter.CreateTransactionEndedError());
         await WriteAllAsync(cancellation).ConfigureAwait(false);
     }
 
@@ -210,15 +210,15 @@ public sealed partial class Producer : IAsyncDisposable
         DateTimeOffset? timestamp = null,
         CancellationToken cancellation = default)
     {
-        if (PreparationOf(topic, key, value, keys, values, headers, cancellation) is { } preparing)
+        if (PrepareSerdes(topic, key, value, keys, values, headers, cancellation) is { } preparing)
         {
-            var activity = StartSending(topic, ref headers);
-            var record = MakeAsync(preparing, topic, key, value, keys, values, headers, partition, TimeOf(timestamp), isPosted: false);
-            return End(activity, new ValueTask<RecordPosition>(AppendAndWaitAsync(AccumulatorOf(topic), record, cancellation)));
+            var activity = StartSendActivity(topic, ref headers);
+            var record = SerializeWhenPreparedAsync(preparing, topic, key, value, keys, values, headers, partition, ResolveTimestampMs(timestamp), isPosted: false);
+            return TrackSendActivity(activity, new ValueTask<RecordPosition>(AppendAndWaitAsync(GetAccumulatorForSend(topic), record, cancellation)));
         }
 
-        using var bytes = SerializedRecord.Of(topic, key, value, keys, values, ref headers);
-        return SendAsync(topic, bytes.Use(headers, partition, TimeOf(timestamp), isPosted: false), cancellation);
+        using var bytes = SerializedRecord.Serialize(topic, key, value, keys, values, ref headers);
+        return SendAsync(topic, bytes.AsOutgoing(headers, partition, ResolveTimestampMs(timestamp), isPosted: false), cancellation);
     }
 
     /// <param name="keys">Writes the key.</param>
@@ -235,42 +235,42 @@ public sealed partial class Producer : IAsyncDisposable
         DateTimeOffset? timestamp = null,
         CancellationToken cancellation = default)
     {
-        if (PreparationOf(topic, key, value, keys, values, headers, cancellation) is { } preparing)
+        if (PrepareSerdes(topic, key, value, keys, values, headers, cancellation) is { } preparing)
         {
             if (ClientTelemetry.IsTracing)
             {
                 headers = ClientTelemetry.WithTrace(headers);
             }
 
-            var record = MakeAsync(preparing, topic, key, value, keys, values, headers, partition, TimeOf(timestamp), isPosted: true);
-            return new ValueTask(AccumulatorOf(topic).AppendAsync(record, cancellation));
+            var record = SerializeWhenPreparedAsync(preparing, topic, key, value, keys, values, headers, partition, ResolveTimestampMs(timestamp), isPosted: true);
+            return new ValueTask(GetAccumulatorForSend(topic).AppendAsync(record, cancellation));
         }
 
-        using var bytes = SerializedRecord.Of(topic, key, value, keys, values, ref headers);
-        return PostAsync(topic, bytes.Use(headers, partition, TimeOf(timestamp), isPosted: true), cancellation);
+        using var bytes = SerializedRecord.Serialize(topic, key, value, keys, values, ref headers);
+        return PostAsync(topic, bytes.AsOutgoing(headers, partition, ResolveTimestampMs(timestamp), isPosted: true), cancellation);
     }
 
     /// <returns>Null when the record can be written at once, as almost all can.</returns>
-    private static Task? PreparationOf<TKey, TValue>(
+    private static Task? PrepareSerdes<TKey, TValue>(
         string topic, TKey? key, TValue? value, ISerde<TKey> keys, ISerde<TValue> values, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers,
         CancellationToken cancellation)
     {
         Task? keyPreparation = null;
         if (keys is IRecordSerde<TKey>)
         {
-            keyPreparation = Preparation.OfWriting(key, keys, new RecordPart(topic, isKey: true, headers), cancellation);
+            keyPreparation = Preparation.StartForWrite(key, keys, new RecordPart(topic, isKey: true, headers), cancellation);
         }
 
         Task? valuePreparation = null;
         if (values is IRecordSerde<TValue>)
         {
-            valuePreparation = Preparation.OfWriting(value, values, new RecordPart(topic, isKey: false, headers), cancellation);
+            valuePreparation = Preparation.StartForWrite(value, values, new RecordPart(topic, isKey: false, headers), cancellation);
         }
 
-        return Preparation.Both(keyPreparation, valuePreparation);
+        return Preparation.Combine(keyPreparation, valuePreparation);
     }
 
-    private async Task<OwnedRecord> MakeAsync<TKey, TValue>(
+    private async Task<OwnedRecord> SerializeWhenPreparedAsync<TKey, TValue>(
         Task preparing,
         string topic,
         TKey? key,
@@ -287,10 +287,10 @@ public sealed partial class Producer : IAsyncDisposable
 
         OwnedRecord SerializeRecord(IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
         {
-            using var bytes = SerializedRecord.Of(topic, key, value, keys, values, ref headers);
-            var record = bytes.Use(headers, partition, timestampMs, isPosted);
-            CheckSize(record);
-            return record.Keep();
+            using var bytes = SerializedRecord.Serialize(topic, key, value, keys, values, ref headers);
+            var record = bytes.AsOutgoing(headers, partition, timestampMs, isPosted);
+            ThrowIfTooLarge(record);
+            return record.ToOwned();
         }
     }
 
@@ -307,11 +307,11 @@ public sealed partial class Producer : IAsyncDisposable
     private ValueTask<RecordPosition> SendTraced(string topic, in OutgoingRecord record, CancellationToken cancellation)
     {
         var headers = record.Headers;
-        var activity = StartSending(topic, ref headers);
+        var activity = StartSendActivity(topic, ref headers);
         ValueTask<RecordPosition> sending;
         try
         {
-            sending = SendUntraced(topic, record.With(headers), cancellation);
+            sending = SendUntraced(topic, record.WithHeaders(headers), cancellation);
         }
         catch
         {
@@ -319,11 +319,11 @@ public sealed partial class Producer : IAsyncDisposable
             throw;
         }
 
-        return End(activity, sending);
+        return TrackSendActivity(activity, sending);
     }
 
     /// <summary>Starts an activity if tracing is on, and adds the trace context to the record's headers.</summary>
-    private static Activity? StartSending(string topic, ref IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
+    private static Activity? StartSendActivity(string topic, ref IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
     {
         if (!ClientTelemetry.IsTracing)
         {
@@ -335,7 +335,7 @@ public sealed partial class Producer : IAsyncDisposable
         return activity;
     }
 
-    private static ValueTask<RecordPosition> End(Activity? activity, ValueTask<RecordPosition> sending)
+    private static ValueTask<RecordPosition> TrackSendActivity(Activity? activity, ValueTask<RecordPosition> sending)
     {
         if (activity is null)
         {
@@ -344,10 +344,10 @@ public sealed partial class Producer : IAsyncDisposable
 
         // Restore the caller's activity, so that its following code does not run inside the send activity.
         Activity.Current = activity.Parent;
-        return EndAsync(activity, sending);
+        return EndActivityWhenSentAsync(activity, sending);
     }
 
-    private static async ValueTask<RecordPosition> EndAsync(Activity activity, ValueTask<RecordPosition> sending)
+    private static async ValueTask<RecordPosition> EndActivityWhenSentAsync(Activity activity, ValueTask<RecordPosition> sending)
     {
         try
         {
@@ -368,10 +368,10 @@ public sealed partial class Producer : IAsyncDisposable
 
     private ValueTask<RecordPosition> SendUntraced(string topic, in OutgoingRecord record, CancellationToken cancellation)
     {
-        var accumulator = AccumulatorOf(topic, record);
+        var accumulator = GetAccumulatorForSend(topic, record);
         if (!accumulator.TryAppend(record, out var appended))
         {
-            return new ValueTask<RecordPosition>(AppendAndWaitAsync(accumulator, Task.FromResult(record.Keep()), cancellation));
+            return new ValueTask<RecordPosition>(AppendAndWaitAsync(accumulator, Task.FromResult(record.ToOwned()), cancellation));
         }
 
         var written = new ValueTask<RecordPosition>(appended.Batch, appended.Index);
@@ -385,14 +385,14 @@ public sealed partial class Producer : IAsyncDisposable
 
     private ValueTask PostAsync(string topic, in OutgoingRecord record, CancellationToken cancellation)
     {
-        var accumulator = AccumulatorOf(topic, record);
-        var traced = ClientTelemetry.IsTracing ? record.With(ClientTelemetry.WithTrace(record.Headers)) : record;
+        var accumulator = GetAccumulatorForSend(topic, record);
+        var traced = ClientTelemetry.IsTracing ? record.WithHeaders(ClientTelemetry.WithTrace(record.Headers)) : record;
         if (accumulator.TryAppend(traced, out _))
         {
             return ValueTask.CompletedTask;
         }
 
-        return new ValueTask(accumulator.AppendAsync(traced.Keep(), cancellation));
+        return new ValueTask(accumulator.AppendAsync(traced.ToOwned(), cancellation));
     }
 
     private static async Task<RecordPosition> AppendAndWaitAsync(
@@ -402,16 +402,16 @@ public sealed partial class Producer : IAsyncDisposable
         return await new ValueTask<RecordPosition>(appended.Batch, appended.Index).AsTask().WaitAsync(cancellation).ConfigureAwait(false);
     }
 
-    private TopicAccumulator AccumulatorOf(string topic, in OutgoingRecord record)
+    private TopicAccumulator GetAccumulatorForSend(string topic, in OutgoingRecord record)
     {
-        CheckSize(record);
-        return AccumulatorOf(topic);
+        ThrowIfTooLarge(record);
+        return GetAccumulatorForSend(topic);
     }
 
-    private TopicAccumulator AccumulatorOf(string topic)
+    private TopicAccumulator GetAccumulatorForSend(string topic)
     {
         ObjectDisposedException.ThrowIf(_isDisposed, this);
-        _transactions?.Join();
+        _transactions?.EnlistWrite();
         return _accumulators.GetOrAdd(topic,
             static (topic, producer) => new TopicAccumulator(topic, producer._cluster, producer._options, producer._memory, producer._sender),
             this);
@@ -420,7 +420,7 @@ public sealed partial class Producer : IAsyncDisposable
     private IEnumerable<PartitionQueue> Queues => _accumulators.Values.SelectMany(accumulator => accumulator.Queues);
 
     /// <summary>Completes when each record before this call is acknowledged or has failed.</summary>
-    private async Task SettleAsync(CancellationToken cancellation)
+    private async Task WaitForPendingRecordsAsync(CancellationToken cancellation)
     {
         _sender.BeginFlush();
         try
@@ -430,7 +430,7 @@ public sealed partial class Producer : IAsyncDisposable
                 await accumulator.WhenAppendedAsync(cancellation).ConfigureAwait(false);
             }
 
-            foreach (var batch in Queues.SelectMany(queue => queue.All()).ToList())
+            foreach (var batch in Queues.SelectMany(queue => queue.GetIncompleteBatches()).ToList())
             {
                 await batch.Written.WaitAsync(cancellation).ConfigureAwait(false);
             }
@@ -441,7 +441,7 @@ public sealed partial class Producer : IAsyncDisposable
         }
     }
 
-    private void CheckSize(in OutgoingRecord record)
+    private void ThrowIfTooLarge(in OutgoingRecord record)
     {
         if (record.Bytes + RecordBatchHeader.Size > _options.MaxRequestBytes)
         {
@@ -451,5 +451,5 @@ public sealed partial class Producer : IAsyncDisposable
         }
     }
 
-    private long TimeOf(DateTimeOffset? timestamp) => (timestamp ?? _cluster.Options.Time.GetUtcNow()).ToUnixTimeMilliseconds();
+    private long ResolveTimestampMs(DateTimeOffset? timestamp) => (timestamp ?? _cluster.Options.Time.GetUtcNow()).ToUnixTimeMilliseconds();
 }

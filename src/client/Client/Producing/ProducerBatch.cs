@@ -22,9 +22,9 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
 
     /// <summary>For a sub-batch: the batch that it was split from, and the index of each of its records there.</summary>
     private (ProducerBatch Parent, IReadOnlyList<int> Indexes)? _origin;
-    private int _decided;
+    private int _completedRecords;
     private Memory<byte> _bytes;
-    private bool _isShared;
+    private bool _mayBytesBeInUse;
 
     /// <param name="capacity">Bytes that it is expected to have before compression.</param>
     public ProducerBatch(TopicPartition partition, ProducerOptions options, long createdAt, int capacity)
@@ -83,7 +83,7 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     }
 
     /// <summary>Compresses a batch that gets no more records.</summary>
-    public void Pack()
+    public void Compress()
     {
         lock (_lock)
         {
@@ -104,7 +104,7 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     }
 
     /// <summary>The batch as it is sent. No record is added any more.</summary>
-    public ReadOnlyMemory<byte> Bytes(long producerId, short producerEpoch)
+    public ReadOnlyMemory<byte> GetBytesToSend(long producerId, short producerEpoch)
     {
         lock (_lock)
         {
@@ -112,7 +112,7 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
             {
                 _bytes = _builder.Seal();
             }
-            else if (_isShared)
+            else if (_mayBytesBeInUse)
             {
                 // An earlier attempt may still use the bytes, so change a copy.
                 _bytes = _bytes.ToArray();
@@ -128,18 +128,18 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     /// <param name="hasResponse">
     /// Without a response, a node in this process may still be writing these bytes, so they must not be changed or reused.
     /// </param>
-    public void Tried(bool hasResponse)
+    public void RecordAttempt(bool hasResponse)
     {
         Attempts++;
-        _isShared |= !hasResponse;
+        _mayBytesBeInUse |= !hasResponse;
     }
 
     /// <summary>Splits the records into two batches of half the size. Their results become the result of this batch.</summary>
     public (ProducerBatch First, ProducerBatch Second) Split()
     {
         var half = Records / 2;
-        var first = Part(index => index < half);
-        var second = Part(index => index >= half);
+        var first = CreateSubBatch(index => index < half);
+        var second = CreateSubBatch(index => index >= half);
         first.Memory = Memory;
         second.Memory = 0;
         first.BaseSequence = BaseSequence;
@@ -150,29 +150,29 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
     /// <summary>Fails some of its records.</summary>
     /// <param name="failures">The errors, by record index.</param>
     /// <returns>A batch of the remaining records. Its result becomes their result in this batch.</returns>
-    public ProducerBatch FailSome(IReadOnlyDictionary<int, ClientException> failures)
+    public ProducerBatch FailRecords(IReadOnlyDictionary<int, ClientException> failures)
     {
-        var remaining = Part(index => !failures.ContainsKey(index));
+        var remaining = CreateSubBatch(index => !failures.ContainsKey(index));
         remaining.Memory = Memory;
         remaining.BaseSequence = BaseSequence;
         foreach (var (index, failure) in failures)
         {
-            Take(new BatchPart(First: index, Records: 1, BaseOffset: -1, failure));
+            CompletePart(new BatchPart(First: index, Records: 1, BaseOffset: -1, failure));
         }
 
         return remaining;
     }
 
     /// <param name="baseOffset">-1 where the broker does not say.</param>
-    public void Complete(long baseOffset) => Take(new BatchPart(First: 0, Records, baseOffset, Failure: null));
+    public void Complete(long baseOffset) => CompletePart(new BatchPart(First: 0, Records, baseOffset, Failure: null));
 
-    public void Fail(ClientException reason) => Take(new BatchPart(First: 0, Records, BaseOffset: -1, reason));
+    public void Fail(ClientException reason) => CompletePart(new BatchPart(First: 0, Records, BaseOffset: -1, reason));
 
     public void Dispose()
     {
         lock (_lock)
         {
-            if (!_isShared)
+            if (!_mayBytesBeInUse)
             {
                 _builder.Dispose();
             }
@@ -186,12 +186,12 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
             return ValueTaskSourceStatus.Pending;
         }
 
-        return PartOf(token).Failure is null ? ValueTaskSourceStatus.Succeeded : ValueTaskSourceStatus.Faulted;
+        return FindPartOfRecord(token).Failure is null ? ValueTaskSourceStatus.Succeeded : ValueTaskSourceStatus.Faulted;
     }
 
     public RecordPosition GetResult(short token)
     {
-        var part = PartOf(token);
+        var part = FindPartOfRecord(token);
         if (part.Failure is { } failure)
         {
             // Each caller gets an exception of its own: a stack trace is written into it where it is thrown.
@@ -215,7 +215,7 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
         }
     }
 
-    private ProducerBatch Part(Func<int, bool> includesRecord)
+    private ProducerBatch CreateSubBatch(Func<int, bool> includesRecord)
     {
         var parentIndexes = new List<int>();
         var subBatch = new ProducerBatch(_partition, _options, CreatedAt, UncompressedBytes / 2) { _origin = (this, parentIndexes) };
@@ -225,7 +225,7 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
         {
             if (includesRecord(index))
             {
-                subBatch.Add(new OutgoingRecord(record.Key, record.HasKey, record.Value, record.HasValue, RecordHeaders.Of(record), null,
+                subBatch.Add(new OutgoingRecord(record.Key, record.HasKey, record.Value, record.HasValue, RecordHeaders.CopyFrom(record), null,
                     firstTimestamp + record.TimestampDelta, HasPosted));
                 parentIndexes.Add(index);
             }
@@ -234,7 +234,7 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
         return subBatch;
     }
 
-    private BatchPart PartOf(short token)
+    private BatchPart FindPartOfRecord(short token)
     {
         var parts = _written.Task.GetAwaiter().GetResult();
 
@@ -257,14 +257,14 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
         return parts[low];
     }
 
-    private void Take(BatchPart part)
+    private void CompletePart(BatchPart part)
     {
         BatchPart[]? allParts = null;
         lock (_lock)
         {
             _parts.Add(part);
-            _decided += part.Records;
-            if (_decided == Records)
+            _completedRecords += part.Records;
+            if (_completedRecords == Records)
             {
                 _parts.Sort(static (left, right) => left.First - right.First);
                 allParts = [.. _parts];
@@ -296,7 +296,7 @@ internal sealed class ProducerBatch : IValueTaskSource<RecordPosition>, IDisposa
             }
 
             var run = new BatchPart(parentIndexes[runStart], runEnd - runStart, part.GetOffset(runStart), part.Failure);
-            parent.Take(run);
+            parent.CompletePart(run);
             runStart = runEnd;
         }
     }

@@ -7,7 +7,7 @@ namespace Milena.Client;
 internal sealed class ScheduleTargets(ClusterLink cluster)
 {
     /// <summary>A topic keeps its target for life, so only a new id needs a new request.</summary>
-    private readonly ConcurrentDictionary<string, (Guid TopicId, Task<string> Target)> _known = new();
+    private readonly ConcurrentDictionary<string, (Guid TopicId, Task<string> Target)> _targetsByTopic = new();
 
     /// <exception cref="ClientException">The topic is no schedule topic, or the cluster does not respond.</exception>
     public async Task<(string Target, int Partitions)> FindAsync(string topic, CancellationToken cancellation)
@@ -15,29 +15,29 @@ internal sealed class ScheduleTargets(ClusterLink cluster)
         if (!cluster.View.Topics.ContainsKey(topic))
         {
             // Ask first: looking for the partitions of a missing topic would create it as an ordinary one.
-            await Find(topic, Guid.Empty).WaitAsync(cancellation).ConfigureAwait(false);
+            await GetOrRequestTargetAsync(topic, Guid.Empty).WaitAsync(cancellation).ConfigureAwait(false);
         }
 
-        var view = await cluster.TopicAsync(topic, cancellation).ConfigureAwait(false);
-        var target = await Find(topic, view.Id).WaitAsync(cancellation).ConfigureAwait(false);
+        var view = await cluster.GetTopicAsync(topic, cancellation).ConfigureAwait(false);
+        var target = await GetOrRequestTargetAsync(topic, view.Id).WaitAsync(cancellation).ConfigureAwait(false);
         return (target, view.Partitions.Length);
     }
 
-    private Task<string> Find(string topic, Guid id)
+    private Task<string> GetOrRequestTargetAsync(string topic, Guid id)
     {
-        if (_known.TryGetValue(topic, out var cached)
+        if (_targetsByTopic.TryGetValue(topic, out var cached)
             && cached.TopicId == id
             && cached.Target is { IsFaulted: false, IsCanceled: false })
         {
             return cached.Target;
         }
 
-        var request = RequestAsync(topic);
-        _known[topic] = (id, request);
+        var request = DescribeTargetAsync(topic);
+        _targetsByTopic[topic] = (id, request);
         return request;
     }
 
-    private async Task<string> RequestAsync(string topic)
+    private async Task<string> DescribeTargetAsync(string topic)
     {
         var resource = ConfigResource.Topic(topic);
         var configs = await new AdminClient(cluster).DescribeConfigsAsync([resource], [Schedules.TargetSetting], cancellation: cluster.Closing)

@@ -17,23 +17,23 @@ internal sealed partial class Sender : IAsyncDisposable
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(1);
 
     /// <summary>While a node's memory is short, a service stops writing after a few records. A longer wait for more would only stall it.</summary>
-    private static readonly TimeSpan ShortLinger = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan LowMemoryLinger = TimeSpan.FromMilliseconds(5);
 
     /// <summary>A broker that has just started or was cut off may briefly not know a partition.</summary>
-    private static readonly TimeSpan MinDeletedAfter = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MinMissingPartitionTimeout = TimeSpan.FromSeconds(1);
 
     private readonly ClusterLink _cluster;
-    private readonly TimeSpan? _deletedAfter;
+    private readonly TimeSpan? _missingPartitionTimeout;
     private readonly TransactionalId? _transactions;
     private readonly LeaderRefresher _leaders;
     private readonly ProduceDispatcher _dispatcher;
     private readonly SenderSignal _signal = new();
-    private readonly ConcurrentQueue<PartitionQueue> _woken = new();
-    private readonly List<PartitionQueue> _active = [];
+    private readonly ConcurrentQueue<PartitionQueue> _wokenQueues = new();
+    private readonly List<PartitionQueue> _activeQueues = [];
     private readonly CancellationTokenSource _stopping = new();
     private readonly Task _running;
     private (long Id, short Epoch)? _producerId;
-    private int _flushes;
+    private int _flushesInProgress;
     private ClusterView? _checkedView;
     private Dictionary<PartitionQueue, long> _missingSince = [];
 
@@ -44,14 +44,14 @@ internal sealed partial class Sender : IAsyncDisposable
         _cluster = cluster;
         if (options.UnknownPartitionTimeout is { } timeout)
         {
-            _deletedAfter = timeout < MinDeletedAfter ? MinDeletedAfter : timeout;
+            _missingPartitionTimeout = timeout < MinMissingPartitionTimeout ? MinMissingPartitionTimeout : timeout;
         }
 
         _transactions = transactions;
         _leaders = new LeaderRefresher(cluster, _signal, _stopping.Token);
         Completer = new BatchCompleter(cluster, options, memory, transactions, _leaders, logger);
         _dispatcher = new ProduceDispatcher(cluster, options, Completer, _leaders, _signal);
-        _running = SupervisedLoop.Restarts((error, pause) => Failed(logger, error, pause)).Start(RunAsync, _stopping.Token);
+        _running = SupervisedLoop.Restarts((error, pause) => Failed(logger, error, pause)).Start(RunSendLoopAsync, _stopping.Token);
     }
 
     public BatchCompleter Completer { get; }
@@ -59,7 +59,7 @@ internal sealed partial class Sender : IAsyncDisposable
     /// <summary>Wakes the sender for a queue that has a new batch.</summary>
     public void Wake(PartitionQueue queue)
     {
-        _woken.Enqueue(queue);
+        _wokenQueues.Enqueue(queue);
         _signal.Set();
         // The record may have come while the producer was disposed.
         Completer.FailIfClosed(queue);
@@ -68,63 +68,63 @@ internal sealed partial class Sender : IAsyncDisposable
     /// <summary>Disables lingering until <see cref="EndFlush"/>. Flushes may overlap.</summary>
     public void BeginFlush()
     {
-        Interlocked.Increment(ref _flushes);
+        Interlocked.Increment(ref _flushesInProgress);
         _signal.Set();
     }
 
-    public void EndFlush() => Interlocked.Decrement(ref _flushes);
+    public void EndFlush() => Interlocked.Decrement(ref _flushesInProgress);
 
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync().ConfigureAwait(false);
         await _running.ConfigureAwait(false);
         Completer.Close();
-        foreach (var queue in _active.Concat(_woken).Distinct())
+        foreach (var queue in _activeQueues.Concat(_wokenQueues).Distinct())
         {
             Completer.FailIfClosed(queue);
         }
     }
 
-    private async Task RunAsync()
+    private async Task RunSendLoopAsync()
     {
         while (!_stopping.IsCancellationRequested)
         {
             _signal.Reset();
-            ActivateWoken();
-            foreach (var queue in _active)
+            ActivateWokenQueues();
+            foreach (var queue in _activeQueues)
             {
                 Completer.FailExpired(queue);
             }
 
-            FailDeleted();
-            var maySend = _active.Count == 0 || await TryPrepareAsync().ConfigureAwait(false);
+            FailBatchesOfDeletedPartitions();
+            var maySend = _activeQueues.Count == 0 || await TryPrepareSendingAsync().ConfigureAwait(false);
             var wait = _cluster.Options.RetryBackoff;
             if (maySend)
             {
-                wait = SendDue();
+                wait = SendDueBatches();
             }
 
             await _signal.WaitAsync(wait, _stopping.Token).ConfigureAwait(false);
         }
     }
 
-    private void ActivateWoken()
+    private void ActivateWokenQueues()
     {
-        while (_woken.TryDequeue(out var queue))
+        while (_wokenQueues.TryDequeue(out var queue))
         {
             if (!queue.IsActive)
             {
-                _active.Add(queue);
+                _activeQueues.Add(queue);
                 queue.IsActive = true;
             }
         }
     }
 
     /// <summary>Fails the batches of partitions that stay missing. Only new metadata counts, so an outage fails nothing.</summary>
-    private void FailDeleted()
+    private void FailBatchesOfDeletedPartitions()
     {
         var view = _cluster.View;
-        if (_deletedAfter is null || ReferenceEquals(view, _checkedView))
+        if (_missingPartitionTimeout is null || ReferenceEquals(view, _checkedView))
         {
             return;
         }
@@ -133,7 +133,7 @@ internal sealed partial class Sender : IAsyncDisposable
         var previouslyMissing = _missingSince;
         _checkedView = view;
         _missingSince = [];
-        foreach (var queue in _active)
+        foreach (var queue in _activeQueues)
         {
             if (!IsPartitionMissing(view, queue.Partition))
             {
@@ -141,7 +141,7 @@ internal sealed partial class Sender : IAsyncDisposable
             }
 
             var since = previouslyMissing.GetValueOrDefault(queue, time.GetTimestamp());
-            if (time.GetElapsedTime(since) >= _deletedAfter.Value)
+            if (time.GetElapsedTime(since) >= _missingPartitionTimeout.Value)
             {
                 Completer.FailWaiting([queue], new ClientException(ErrorCode.UnknownTopicOrPartition, $"{queue.Partition} no longer exists."));
             }
@@ -164,7 +164,7 @@ internal sealed partial class Sender : IAsyncDisposable
 
     /// <summary>Looks after what sending needs: the partition leaders, and a producer id.</summary>
     /// <returns>False when nothing can be sent yet.</returns>
-    private async Task<bool> TryPrepareAsync()
+    private async Task<bool> TryPrepareSendingAsync()
     {
         try
         {
@@ -175,7 +175,7 @@ internal sealed partial class Sender : IAsyncDisposable
         }
         catch (ClientException e) when (e.IsRetriable)
         {
-            _leaders.Request();
+            _leaders.RequestRefresh();
             Completer.LogOutage(e);
             return false;
         }
@@ -183,7 +183,7 @@ internal sealed partial class Sender : IAsyncDisposable
         {
             // The cluster refuses this producer, or the client was disposed first. Nothing can be sent, so fail the waiting records to report it.
             var reason = e as ClientException ?? new ClientException(ErrorCode.UnsupportedVersion, $"No record can be sent: {e.Message}", e);
-            Completer.FailWaiting(_active, reason);
+            Completer.FailWaiting(_activeQueues, reason);
             return false;
         }
     }
@@ -192,7 +192,7 @@ internal sealed partial class Sender : IAsyncDisposable
     private async Task BeginSequencesAsync()
     {
         // A queue whose records have failed needs nothing. A later record would get the error of a request from before it.
-        var waiting = _active.FindAll(queue => queue.NeedsSequences && !queue.IsEmpty);
+        var waiting = _activeQueues.FindAll(queue => queue.NeedsSequences && !queue.IsEmpty);
         if (waiting.Count == 0)
         {
             return;
@@ -201,7 +201,7 @@ internal sealed partial class Sender : IAsyncDisposable
         (long Id, short Epoch)? producerId;
         if (_transactions is null)
         {
-            producerId = await UnseenProducerIdAsync(waiting).ConfigureAwait(false);
+            producerId = await GetUnusedProducerIdAsync(waiting).ConfigureAwait(false);
         }
         else
         {
@@ -211,7 +211,7 @@ internal sealed partial class Sender : IAsyncDisposable
         if (producerId is null)
         {
             // No transaction is open. Sending these batches would open one that is never ended.
-            Completer.FailWaiting(waiting, BatchCompleter.TransactionEnded());
+            Completer.FailWaiting(waiting, BatchCompleter.CreateTransactionEndedError());
             return;
         }
 
@@ -222,7 +222,7 @@ internal sealed partial class Sender : IAsyncDisposable
     }
 
     /// <summary>The last producer id, or a new one if one of the queues has used it.</summary>
-    private async ValueTask<(long Id, short Epoch)> UnseenProducerIdAsync(List<PartitionQueue> queues)
+    private async ValueTask<(long Id, short Epoch)> GetUnusedProducerIdAsync(List<PartitionQueue> queues)
     {
         if (_producerId is { } last && !queues.Exists(queue => queue.Producer.Id == last.Id))
         {
@@ -250,13 +250,13 @@ internal sealed partial class Sender : IAsyncDisposable
     }
 
     /// <returns>How long nothing more is due, if no signal comes.</returns>
-    private TimeSpan SendDue()
+    private TimeSpan SendDueBatches()
     {
         var byLeader = new Dictionary<int, List<ReadyBatch>>();
         TimeSpan wait;
         try
         {
-            wait = TakeDue(byLeader);
+            wait = TakeDueBatches(byLeader);
         }
         finally
         {
@@ -267,27 +267,27 @@ internal sealed partial class Sender : IAsyncDisposable
             }
         }
 
-        foreach (var queue in _active)
+        foreach (var queue in _activeQueues)
         {
             queue.IsActive = !queue.IsEmpty;
         }
 
-        _active.RemoveAll(queue => !queue.IsActive);
+        _activeQueues.RemoveAll(queue => !queue.IsActive);
         // If anything was sent, check again at once: the same partitions may have more batches.
         return byLeader.Count > 0 ? TimeSpan.Zero : wait;
     }
 
     /// <param name="byLeader">Receives the batches that may be sent now.</param>
     /// <returns>The time until the next batch is due.</returns>
-    private TimeSpan TakeDue(Dictionary<int, List<ReadyBatch>> byLeader)
+    private TimeSpan TakeDueBatches(Dictionary<int, List<ReadyBatch>> byLeader)
     {
-        var wait = _active.Count > 0 ? MaxWait : Timeout.InfiniteTimeSpan;
-        TimeSpan? maxLinger = _cluster.Options.Memory is { IsShort: true } ? ShortLinger : null;
-        foreach (var queue in _active)
+        var wait = _activeQueues.Count > 0 ? MaxWait : Timeout.InfiniteTimeSpan;
+        TimeSpan? maxLinger = _cluster.Options.Memory is { IsShort: true } ? LowMemoryLinger : null;
+        foreach (var queue in _activeQueues)
         {
-            if (_leaders.LeaderOf(queue.Partition) is not { } leader)
+            if (_leaders.FindLeader(queue.Partition) is not { } leader)
             {
-                _leaders.Request();
+                _leaders.RequestRefresh();
                 wait = Min(wait, _cluster.Options.RetryBackoff);
                 continue;
             }
@@ -298,7 +298,7 @@ internal sealed partial class Sender : IAsyncDisposable
             }
 
             queue.SetLeader(leader);
-            var isFlushing = Volatile.Read(ref _flushes) > 0;
+            var isFlushing = Volatile.Read(ref _flushesInProgress) > 0;
             var batch = queue.TakeDue(isFlushing, out var dueIn, maxLinger);
             if (batch is not null)
             {

@@ -9,7 +9,7 @@ internal readonly ref struct SerializedRecord
     private const int MaxReusedBytes = 1 << 20;
 
     [ThreadStatic]
-    private static ArrayBufferWriter<byte>? _free;
+    private static ArrayBufferWriter<byte>? _cachedBuffer;
 
     private readonly ArrayBufferWriter<byte> _bytes;
     private readonly int _keyBytes;
@@ -25,33 +25,33 @@ internal readonly ref struct SerializedRecord
     }
 
     /// <param name="headers">Serdes may change them.</param>
-    public static SerializedRecord Of<TKey, TValue>(
+    public static SerializedRecord Serialize<TKey, TValue>(
         string topic, TKey? key, TValue? value, ISerde<TKey> keys, ISerde<TValue> values, ref IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
     {
         // Take the buffer out of its slot while it is in use, because a serializer may itself send a record.
-        var bytes = _free ?? new ArrayBufferWriter<byte>();
-        _free = null;
+        var bytes = _cachedBuffer ?? new ArrayBufferWriter<byte>();
+        _cachedBuffer = null;
         bytes.ResetWrittenCount();
         if (key is not null)
         {
-            Write(topic, isKey: true, key, keys, bytes, ref headers);
+            WriteKeyOrValue(topic, isKey: true, key, keys, bytes, ref headers);
         }
 
         var keyBytes = bytes.WrittenCount;
         if (value is not null)
         {
-            Write(topic, isKey: false, value, values, bytes, ref headers);
+            WriteKeyOrValue(topic, isKey: false, value, values, bytes, ref headers);
         }
 
         return new SerializedRecord(bytes, keyBytes, key is not null, value is not null);
     }
 
-    public OutgoingRecord Use(IReadOnlyList<KeyValuePair<string, byte[]?>>? headers, int? partition, long timestampMs, bool isPosted) =>
+    public OutgoingRecord AsOutgoing(IReadOnlyList<KeyValuePair<string, byte[]?>>? headers, int? partition, long timestampMs, bool isPosted) =>
         new(_bytes.WrittenSpan[.._keyBytes], _hasKey, _bytes.WrittenSpan[_keyBytes..], _hasValue, headers, partition, timestampMs, isPosted);
 
-    public void Dispose() => _free = _bytes.Capacity <= MaxReusedBytes ? _bytes : null;
+    public void Dispose() => _cachedBuffer = _bytes.Capacity <= MaxReusedBytes ? _bytes : null;
 
-    private static void Write<T>(
+    private static void WriteKeyOrValue<T>(
         string topic, bool isKey, T value, ISerde<T> serde, ArrayBufferWriter<byte> bytes, ref IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
     {
         if (serde is IRecordSerde<T> recordSerde)

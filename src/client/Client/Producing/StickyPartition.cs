@@ -5,7 +5,7 @@ namespace Milena.Client;
 internal sealed class StickyPartition
 {
     /// <summary>A slow producer changes the partition after this many bytes, even though its batches never get full.</summary>
-    private const int EnoughBytes = 16_384;
+    private const int SwitchAfterBytes = 16_384;
     private const int MaxPartitionsOnStack = 256;
 
     /// <summary>Stands for the queue length of a partition without a leader.</summary>
@@ -15,11 +15,11 @@ internal sealed class StickyPartition
     private int _bytes;
 
     /// <param name="queueOf">The queue of a partition; null if it has none yet.</param>
-    public int Next(TopicView topic, int recordBytes, Func<int, PartitionQueue?> queueOf)
+    public int GetPartitionForRecord(TopicView topic, int recordBytes, Func<int, PartitionQueue?> queueOf)
     {
-        if (_partition < 0 || topic.Find(_partition) is not { Leader: >= 0 } || IsDone(queueOf(_partition), recordBytes))
+        if (_partition < 0 || topic.Find(_partition) is not { Leader: >= 0 } || ShouldSwitchPartition(queueOf(_partition), recordBytes))
         {
-            _partition = Choose(topic, queueOf);
+            _partition = ChooseWeightedPartition(topic, queueOf);
             _bytes = 0;
         }
 
@@ -27,7 +27,7 @@ internal sealed class StickyPartition
         return _partition;
     }
 
-    private bool IsDone(PartitionQueue? queue, int recordBytes)
+    private bool ShouldSwitchPartition(PartitionQueue? queue, int recordBytes)
     {
         if (queue is null)
         {
@@ -39,13 +39,13 @@ internal sealed class StickyPartition
             return true;
         }
 
-        return _bytes >= EnoughBytes && !queue.IsCollecting;
+        return _bytes >= SwitchAfterBytes && !queue.IsCollecting;
     }
 
     /// <summary>
     /// Picks a random partition that has a leader. Partitions with fewer waiting batches are more likely, so a slow broker gets less (KIP-794).
     /// </summary>
-    private static int Choose(TopicView topic, Func<int, PartitionQueue?> queueOf)
+    private static int ChooseWeightedPartition(TopicView topic, Func<int, PartitionQueue?> queueOf)
     {
         var count = topic.Partitions.Length;
         Span<int> queueLengths = count <= MaxPartitionsOnStack ? stackalloc int[count] : new int[count];

@@ -12,7 +12,7 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
     private readonly ConcurrentDictionary<int, PartitionQueue> _queues = new();
     private readonly StickyPartition _sticky = new();
     private readonly Lock _lock = new();
-    private Task _last = Task.CompletedTask;
+    private Task _lastAppend = Task.CompletedTask;
 
     /// <summary>When the last successful refresh for an unknown partition began. Only waiting records use it, one after the other.</summary>
     private long _refreshedAt = long.MinValue;
@@ -26,7 +26,7 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
         ProducerBatch? closed;
         lock (_lock)
         {
-            if (!_last.IsCompleted || !cluster.View.Topics.TryGetValue(topic, out var view))
+            if (!_lastAppend.IsCompleted || !cluster.View.Topics.TryGetValue(topic, out var view))
             {
                 appended = default;
                 return false;
@@ -39,10 +39,10 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
                 return false;
             }
 
-            appended = Append(record, view, out closed);
+            appended = AppendToPartitionQueue(record, view, out closed);
         }
 
-        Pack(closed);
+        CompressClosedBatch(closed);
         return true;
     }
 
@@ -54,8 +54,8 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
         var calledAt = cluster.Options.Time.GetTimestamp();
         lock (_lock)
         {
-            var appending = AppendAfterAsync(_last, record, calledAt, cancellation);
-            _last = appending;
+            var appending = AppendAfterAsync(_lastAppend, record, calledAt, cancellation);
+            _lastAppend = appending;
             // Cancellation ends only the caller's wait. The task itself still waits for the earlier calls, which keeps the order.
             return appending.WaitAsync(cancellation);
         }
@@ -65,14 +65,14 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
     /// <returns>The place of the last record.</returns>
     public async Task<Appended> AppendRunAsync(List<OwnedRecord> run, CancellationToken cancellation)
     {
-        var view = await cluster.TopicAsync(topic, cancellation, cluster.Options.Time.GetTimestamp()).ConfigureAwait(false);
+        var view = await cluster.GetTopicAsync(topic, cancellation, cluster.Options.Time.GetTimestamp()).ConfigureAwait(false);
         PartitionQueue queue;
         lock (_lock)
         {
-            queue = _queues.GetOrAdd(ChoosePartition(run[0].Use(), view), NewQueue);
+            queue = _queues.GetOrAdd(ChoosePartition(run[0].AsOutgoing(), view), CreatePartitionQueue);
         }
 
-        var bytes = run.Sum(record => record.Use().Bytes);
+        var bytes = run.Sum(record => record.AsOutgoing().Bytes);
         await memory.TakeAsync(bytes, cancellation).ConfigureAwait(false);
         var last = queue.AppendRun(run, bytes);
         sender.Wake(queue);
@@ -85,7 +85,7 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
         Task last;
         lock (_lock)
         {
-            last = _last;
+            last = _lastAppend;
         }
 
         await last.WaitAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -99,22 +99,22 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
         {
             cancellation.ThrowIfCancellationRequested();
             var record = await pendingRecord.ConfigureAwait(false);
-            var view = await cluster.TopicAsync(topic, cancellation, calledAt).ConfigureAwait(false);
+            var view = await cluster.GetTopicAsync(topic, cancellation, calledAt).ConfigureAwait(false);
             if (record.Partition is { } partition && partition >= view.Partitions.Length)
             {
                 view = await WaitForPartitionAsync(view, partition, calledAt, cancellation).ConfigureAwait(false);
             }
 
-            await memory.TakeAsync(record.Use().Bytes, cancellation).ConfigureAwait(false);
+            await memory.TakeAsync(record.AsOutgoing().Bytes, cancellation).ConfigureAwait(false);
             if (sender.Completer.IsDropping)
             {
                 // Drop the record now. Otherwise it would hold memory that later records wait for, until the cluster responds.
-                memory.Return(record.Use().Bytes);
-                throw BatchCompleter.TransactionEnded();
+                memory.Return(record.AsOutgoing().Bytes);
+                throw BatchCompleter.CreateTransactionEndedError();
             }
 
-            var appended = Append(record.Use(), view, out var closed);
-            Pack(closed);
+            var appended = AppendToPartitionQueue(record.AsOutgoing(), view, out var closed);
+            CompressClosedBatch(closed);
             return appended;
         }
         catch (Exception e)
@@ -134,7 +134,7 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
         if (_refreshedAt > calledAt && IsOverdue())
         {
             // An earlier record has refreshed the metadata since this one was sent.
-            throw UnknownPartition(view, partition);
+            throw CreateUnknownPartitionError(view, partition);
         }
 
         for (var attempt = 1; ; attempt++)
@@ -144,7 +144,7 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
                 var startedAt = time.GetTimestamp();
                 await cluster.RefreshAsync(cancellation).ConfigureAwait(false);
                 _refreshedAt = startedAt;
-                view = await cluster.TopicAsync(topic, cancellation, calledAt).ConfigureAwait(false);
+                view = await cluster.GetTopicAsync(topic, cancellation, calledAt).ConfigureAwait(false);
             }
             catch (ClientException e) when (e.IsRetriable && !IsOverdue())
             {
@@ -158,7 +158,7 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
 
             if (IsOverdue())
             {
-                throw UnknownPartition(view, partition);
+                throw CreateUnknownPartitionError(view, partition);
             }
 
             await cluster.Backoff.WaitAsync(attempt, cancellation).ConfigureAwait(false);
@@ -166,16 +166,16 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
     }
 
     // Compress on the caller's thread, so that several callers compress in parallel and the sender does not fall behind.
-    private void Pack(ProducerBatch? closed)
+    private void CompressClosedBatch(ProducerBatch? closed)
     {
         if (options.Compression != CompressionCodec.None)
         {
-            closed?.Pack();
+            closed?.Compress();
         }
     }
 
     /// <param name="closed">The batch that was closed because the record did not fit into it.</param>
-    private Appended Append(in OutgoingRecord record, TopicView view, out ProducerBatch? closed)
+    private Appended AppendToPartitionQueue(in OutgoingRecord record, TopicView view, out ProducerBatch? closed)
     {
         int partition;
         try
@@ -190,7 +190,7 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
             throw;
         }
 
-        var queue = _queues.GetOrAdd(partition, static (partition, accumulator) => accumulator.NewQueue(partition), this);
+        var queue = _queues.GetOrAdd(partition, static (partition, accumulator) => accumulator.CreatePartitionQueue(partition), this);
         var appended = queue.Append(record, out closed, out var isNewBatch);
         if (isNewBatch)
         {
@@ -204,17 +204,17 @@ internal sealed class TopicAccumulator(string topic, ClusterLink cluster, Produc
     {
         var count = view.Partitions.Length;
         var partition = record.Partition ?? options.Partitioner(topic, record.Key, record.HasKey, count)
-            ?? _sticky.Next(view, record.Bytes, _queues.GetValueOrDefault);
+            ?? _sticky.GetPartitionForRecord(view, record.Bytes, _queues.GetValueOrDefault);
         if (partition < 0 || partition >= count)
         {
-            throw UnknownPartition(view, partition);
+            throw CreateUnknownPartitionError(view, partition);
         }
 
         return partition;
     }
 
-    private ClientException UnknownPartition(TopicView view, int partition) => new(
+    private ClientException CreateUnknownPartitionError(TopicView view, int partition) => new(
         ErrorCode.UnknownTopicOrPartition, $"The topic '{topic}' has {view.Partitions.Length} partitions, and none with the number {partition}.");
 
-    private PartitionQueue NewQueue(int partition) => new(new TopicPartition(topic, partition), options, cluster.Options.Time);
+    private PartitionQueue CreatePartitionQueue(int partition) => new(new TopicPartition(topic, partition), options, cluster.Options.Time);
 }

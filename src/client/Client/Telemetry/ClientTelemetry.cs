@@ -20,11 +20,11 @@ public static class ClientTelemetry
     /// <summary>The name of the activity source and of the meter.</summary>
     public const string Name = "Milena.Client";
 
-    private const string System = "messaging.system";
-    private const string Destination = "messaging.destination.name";
-    private const string Operation = "messaging.operation.name";
-    private const string Partition = "messaging.destination.partition.id";
-    private const string Group = "messaging.consumer.group.name";
+    private const string SystemTag = "messaging.system";
+    private const string DestinationTag = "messaging.destination.name";
+    private const string OperationTag = "messaging.operation.name";
+    private const string PartitionTag = "messaging.destination.partition.id";
+    private const string GroupTag = "messaging.consumer.group.name";
     private const string Kafka = "kafka";
 
     /// <summary>The consumers, with the attributes that tell them apart.</summary>
@@ -63,9 +63,9 @@ public static class ClientTelemetry
             return null;
         }
 
-        var activity = Source.StartActivity($"process {record.Topic}", ActivityKind.Consumer, SenderOf(record.Headers));
-        activity?.SetTag(System, Kafka).SetTag(Operation, "process").SetTag(Destination, record.Topic)
-            .SetTag(Partition, record.Partition).SetTag("messaging.kafka.offset", record.Offset);
+        var activity = Source.StartActivity($"process {record.Topic}", ActivityKind.Consumer, ExtractTraceContext(record.Headers));
+        activity?.SetTag(SystemTag, Kafka).SetTag(OperationTag, "process").SetTag(DestinationTag, record.Topic)
+            .SetTag(PartitionTag, record.Partition).SetTag("messaging.kafka.offset", record.Offset);
         return activity;
     }
 
@@ -81,23 +81,23 @@ public static class ClientTelemetry
         var topic = hasSingleTopic ? records[0].Topic : null;
         var name = topic is null ? "process" : $"process {topic}";
         var links = records
-            .Select(record => SenderOf(record.Headers))
+            .Select(record => ExtractTraceContext(record.Headers))
             .Where(context => context != default)
             .Select(context => new ActivityLink(context));
         var activity = Source.StartActivity(name, ActivityKind.Consumer, default(ActivityContext), links: links);
-        activity?.SetTag(System, Kafka)
-            .SetTag(Operation, "process")
-            .SetTag(Destination, topic)
+        activity?.SetTag(SystemTag, Kafka)
+            .SetTag(OperationTag, "process")
+            .SetTag(DestinationTag, topic)
             .SetTag("messaging.batch.message_count", records.Count);
         return activity;
     }
 
     /// <summary>The attributes of a group's work on records of a topic.</summary>
-    internal static TagList TagsOfProcessing(string group, string? topic) =>
-        new() { { System, Kafka }, { Operation, "process" }, { Group, group }, { Destination, topic } };
+    internal static TagList CreateProcessingTags(string group, string? topic) =>
+        new() { { SystemTag, Kafka }, { OperationTag, "process" }, { GroupTag, group }, { DestinationTag, topic } };
 
     internal static Activity? StartSending(string topic) =>
-        Source.StartActivity($"send {topic}", ActivityKind.Producer)?.SetTag(System, Kafka).SetTag(Operation, "send").SetTag(Destination, topic);
+        Source.StartActivity($"send {topic}", ActivityKind.Producer)?.SetTag(SystemTag, Kafka).SetTag(OperationTag, "send").SetTag(DestinationTag, topic);
 
     /// <summary>The headers with the context of the current trace, unless the application has put one there.</summary>
     internal static IReadOnlyList<KeyValuePair<string, byte[]?>>? WithTrace(IReadOnlyList<KeyValuePair<string, byte[]?>>? headers)
@@ -117,25 +117,25 @@ public static class ClientTelemetry
     {
         if (Sent.Enabled || Duration.Enabled)
         {
-            var tags = new TagList { { System, Kafka }, { Operation, "send" }, { Destination, partition.Topic } };
+            var tags = new TagList { { SystemTag, Kafka }, { OperationTag, "send" }, { DestinationTag, partition.Topic } };
             Sent.Add(records, tags);
             Duration.Record(took.TotalSeconds, tags);
         }
     }
 
     internal static void RecordFailed(TopicPartition partition, int records, ErrorCode code) =>
-        Failed.Add(records, new TagList { { System, Kafka }, { Destination, partition.Topic }, { "error.type", code.ToString() } });
+        Failed.Add(records, new TagList { { SystemTag, Kafka }, { DestinationTag, partition.Topic }, { "error.type", code.ToString() } });
 
     internal static void CountRetried(TopicPartition partition, int records) =>
-        Retried.Add(records, new TagList { { System, Kafka }, { Destination, partition.Topic } });
+        Retried.Add(records, new TagList { { SystemTag, Kafka }, { DestinationTag, partition.Topic } });
 
     internal static void RecordConsumed(TopicPartition partition, long records) =>
-        Consumed.Add(records, new TagList { { System, Kafka }, { Operation, "poll" }, { Destination, partition.Topic } });
+        Consumed.Add(records, new TagList { { SystemTag, Kafka }, { OperationTag, "poll" }, { DestinationTag, partition.Topic } });
 
     /// <param name="error">Null if the commit has succeeded.</param>
     internal static void RecordCommit(string group, TimeSpan took, Exception? error)
     {
-        var tags = new TagList { { System, Kafka }, { Operation, "commit" }, { Group, group } };
+        var tags = new TagList { { SystemTag, Kafka }, { OperationTag, "commit" }, { GroupTag, group } };
         if (error is not null)
         {
             var errorType = error is ClientException clientError ? clientError.Code.ToString() : error.GetType().FullName;
@@ -146,18 +146,18 @@ public static class ClientTelemetry
     }
 
     /// <summary>Reports the lag of a consumer for as long as its fetcher has partitions.</summary>
-    internal static void Watch(Fetcher fetcher, string clientId, string? group) =>
-        Consumers.Add(fetcher, [new(System, Kafka), new("messaging.client.id", clientId), new(Group, group ?? "")]);
+    internal static void TrackConsumerLag(Fetcher fetcher, string clientId, string? group) =>
+        Consumers.Add(fetcher, [new(SystemTag, Kafka), new("messaging.client.id", clientId), new(GroupTag, group ?? "")]);
 
     private static Meter CreateMeter()
     {
         var meter = new Meter(Name);
         meter.CreateObservableGauge(
-            "milena.client.consumer.lag", Lags, "{message}", "Offsets between a consumer's next record and the partition's end at the last fetch.");
+            "milena.client.consumer.lag", ObserveConsumerLags, "{message}", "Offsets between a consumer's next record and the partition's end at the last fetch.");
         return meter;
     }
 
-    private static IEnumerable<Measurement<long>> Lags()
+    private static IEnumerable<Measurement<long>> ObserveConsumerLags()
     {
         foreach (var (fetcher, tags) in Consumers)
         {
@@ -167,21 +167,21 @@ public static class ClientTelemetry
                 {
                     var topic = position.Partition.Topic;
                     var index = position.Partition.Partition.ToString(CultureInfo.InvariantCulture);
-                    KeyValuePair<string, object?>[] partitionTags = [.. tags, new(Destination, topic), new(Partition, index)];
+                    KeyValuePair<string, object?>[] partitionTags = [.. tags, new(DestinationTag, topic), new(PartitionTag, index)];
                     yield return new Measurement<long>(lag, partitionTags);
                 }
             }
         }
     }
 
-    private static ActivityContext SenderOf(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    private static ActivityContext ExtractTraceContext(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
-        var traceParent = Find(headers, "traceparent");
-        var traceState = Find(headers, "tracestate");
+        var traceParent = FindHeaderText(headers, "traceparent");
+        var traceState = FindHeaderText(headers, "tracestate");
         return ActivityContext.TryParse(traceParent, traceState, isRemote: true, out var context) ? context : default;
     }
 
-    private static string? Find(IReadOnlyList<KeyValuePair<string, byte[]?>> headers, string name)
+    private static string? FindHeaderText(IReadOnlyList<KeyValuePair<string, byte[]?>> headers, string name)
     {
         foreach (var header in headers)
         {

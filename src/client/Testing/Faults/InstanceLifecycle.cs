@@ -9,8 +9,8 @@ namespace Milena.Testing;
 /// </remarks>
 internal sealed class InstanceLifecycle
 {
-    private static readonly TimeSpan Leap = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan BetweenLeaps = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan ClockStep = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan ClockStepInterval = TimeSpan.FromMilliseconds(10);
 
     private readonly TaskCompletionSource _killed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _lock = new();
@@ -58,9 +58,9 @@ internal sealed class InstanceLifecycle
 
         var ending = EndAsync();
         var startedAt = TimeProvider.System.GetTimestamp();
-        while (await Task.WhenAny(ending, Task.Delay(BetweenLeaps)).ConfigureAwait(false) != ending)
+        while (await Task.WhenAny(ending, Task.Delay(ClockStepInterval)).ConfigureAwait(false) != ending)
         {
-            timers.Advance(Leap);
+            timers.Advance(ClockStep);
             if (TimeProvider.System.GetElapsedTime(startedAt) > MilenaFaultTest.Timeout)
             {
                 throw new TimeoutException($"Run has not ended within {MilenaFaultTest.Timeout} after its token was cancelled.");

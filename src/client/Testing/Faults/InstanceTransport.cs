@@ -27,7 +27,7 @@ internal sealed class InstanceTransport(ITransport transport, NodeLink link, Act
         }
     }
 
-    private void Leaving(IRequestMessage request)
+    private void OnSendingRequest(IRequestMessage request)
     {
         ThrowIfCut();
         if (request is OffsetCommitRequest or EndTxnRequest { Committed: true })
@@ -37,7 +37,7 @@ internal sealed class InstanceTransport(ITransport transport, NodeLink link, Act
         }
     }
 
-    private void Arriving(IRequestMessage request, IResponseMessage response)
+    private void OnResponseReceived(IRequestMessage request, IResponseMessage response)
     {
         ThrowIfCut();
         if (IsAcceptedCommit(request, response))
@@ -77,11 +77,11 @@ internal sealed class InstanceTransport(ITransport transport, NodeLink link, Act
         public async Task<Answer<T>> AskAsync<T>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where T : IResponseMessage
         {
-            owner.Leaving(request);
+            owner.OnSendingRequest(request);
             var response = await connection.AskAsync<T>(key, request, timeout, cancellation).ConfigureAwait(false);
             try
             {
-                owner.Arriving(request, response.Message);
+                owner.OnResponseReceived(request, response.Message);
                 return response;
             }
             catch (IOException)
@@ -93,7 +93,7 @@ internal sealed class InstanceTransport(ITransport transport, NodeLink link, Act
 
         public async Task TellAsync(ApiKey key, IRequestMessage request, CancellationToken cancellation)
         {
-            owner.Leaving(request);
+            owner.OnSendingRequest(request);
             await connection.TellAsync(key, request, cancellation).ConfigureAwait(false);
         }
 

@@ -13,7 +13,7 @@ internal sealed class Instances(MilenaTestBroker broker, FaultTestOptions option
     /// <summary>Twice the default interval of a consumer's commits.</summary>
     private static readonly TimeSpan CommitWithin = TimeSpan.FromSeconds(10);
 
-    private readonly InstanceLifecycle[] _lives = [.. Enumerable.Range(0, options.Instances).Select(_ => new InstanceLifecycle())];
+    private readonly InstanceLifecycle[] _lifecycles = [.. Enumerable.Range(0, options.Instances).Select(_ => new InstanceLifecycle())];
     private Trap? _trap;
     private long _fetches;
     private long _restarts;
@@ -25,10 +25,10 @@ internal sealed class Instances(MilenaTestBroker broker, FaultTestOptions option
     public long Restarts => Volatile.Read(ref _restarts);
 
     /// <summary>The present life of an instance, whose number begins at 1.</summary>
-    public InstanceLifecycle this[int number] => Volatile.Read(ref _lives[number - 1]);
+    public InstanceLifecycle this[int number] => Volatile.Read(ref _lifecycles[number - 1]);
 
     /// <returns>Completes when all instances have ended after <paramref name="stopping"/>.</returns>
-    public Task RunAsync(Action<Exception> fail, CancellationToken stopping) => Task.WhenAll(Enumerable.Range(1, _lives.Length)
+    public Task RunAsync(Action<Exception> fail, CancellationToken stopping) => Task.WhenAll(Enumerable.Range(1, _lifecycles.Length)
         .Select(number => SupervisedLoop.Ends(fail).Start(() => KeepRunningAsync(number, stopping), stopping)));
 
     /// <summary>Kills the first instance that comes to a point of a commit, or the given one if none does in time.</summary>
@@ -53,7 +53,7 @@ internal sealed class Instances(MilenaTestBroker broker, FaultTestOptions option
             var reason = await instance.RunAsync(
                 broker,
                 options,
-                atCommit: point => Spring(point, instance),
+                atCommit: point => KillIfTrapIsSet(point, instance),
                 gotRecords: () => Interlocked.Increment(ref _fetches)).ConfigureAwait(false);
             if (reason is not null)
             {
@@ -63,12 +63,12 @@ internal sealed class Instances(MilenaTestBroker broker, FaultTestOptions option
             await Task.Delay(RestartAfter, stopping).ConfigureAwait(false);
             // The groups would wait for the dead member until its session expires.
             broker.Clock.Advance(Session);
-            Volatile.Write(ref _lives[number - 1], new InstanceLifecycle());
+            Volatile.Write(ref _lifecycles[number - 1], new InstanceLifecycle());
             Interlocked.Increment(ref _restarts);
         }
     }
 
-    private void Spring(Fault point, InstanceLifecycle instance)
+    private void KillIfTrapIsSet(Fault point, InstanceLifecycle instance)
     {
         var trap = Volatile.Read(ref _trap);
         if (trap is null || trap.Point != point)

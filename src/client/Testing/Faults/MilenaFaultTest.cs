@@ -12,21 +12,21 @@ public sealed class MilenaFaultTest
 
     private const int MaxEvents = 200;
 
-    private static readonly TimeSpan Pace = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan BetweenChecks = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan StepInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan CheckInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly MilenaTestBroker _broker;
     private readonly FaultTestOptions _options;
     private readonly Instances _instances;
     private readonly ConcurrentQueue<string> _events = new();
     private volatile bool _areFaultsOver;
-    private int _sent;
+    private int _sentCount;
 
     private MilenaFaultTest(MilenaTestBroker broker, FaultTestOptions options)
     {
         _broker = broker;
         _options = options;
-        _instances = new Instances(broker, options, Note);
+        _instances = new Instances(broker, options, LogEvent);
     }
 
     /// <summary>Starts a cluster, the application and its input, inflicts the faults in turn, checks the results, and ends it all.</summary>
@@ -44,7 +44,7 @@ public sealed class MilenaFaultTest
         options.Log?.Invoke($"Seed = {seed}");
         await using var broker = await MilenaTestBroker.StartAsync(options.Broker, cancellation).ConfigureAwait(false);
         var test = new MilenaFaultTest(broker, options);
-        if (await test.FindFailureAsync(PlannedFault.AllOf(options, seed), cancellation).ConfigureAwait(false) is { } failure)
+        if (await test.FindFailureAsync(PlannedFault.CreatePlan(options, seed), cancellation).ConfigureAwait(false) is { } failure)
         {
             cancellation.ThrowIfCancellationRequested();
             throw new FaultTestException(seed, test._events, failure);
@@ -65,22 +65,22 @@ public sealed class MilenaFaultTest
             Producer = new ProducerOptions { DeliveryTimeout = endless },
         });
         var running = _instances.RunAsync(Fail, ending.Token);
-        var sending = SupervisedLoop.Ends(Fail).Start(() => SendAsync(client, ending.Token), ending.Token);
+        var sending = SupervisedLoop.Ends(Fail).Start(() => SendInputsAsync(client, ending.Token), ending.Token);
         try
         {
             foreach (var fault in plan)
             {
-                await UntilReadingAsync(ending.Token).ConfigureAwait(false);
+                await WaitUntilReadingAsync(ending.Token).ConfigureAwait(false);
                 await Task.Delay(fault.Peace, ending.Token).ConfigureAwait(false);
-                Note($"Input {Volatile.Read(ref _sent)}: {fault}");
-                await InflictAsync(fault, ending.Token).ConfigureAwait(false);
-                await UntilAsync(() => _broker.IsWhole, "all replicas are in sync again", ending.Token).ConfigureAwait(false);
+                LogEvent($"Input {Volatile.Read(ref _sentCount)}: {fault}");
+                await InjectFaultAsync(fault, ending.Token).ConfigureAwait(false);
+                await WaitUntilAsync(() => _broker.IsWhole, "all replicas are in sync again", ending.Token).ConfigureAwait(false);
             }
 
-            await UntilReadingAsync(ending.Token).ConfigureAwait(false);
+            await WaitUntilReadingAsync(ending.Token).ConfigureAwait(false);
             _areFaultsOver = true;
-            await UntilAsync(() => sending.IsCompleted, "Send returns", ending.Token).ConfigureAwait(false);
-            await CheckAsync(client, ending.Token).ConfigureAwait(false);
+            await WaitUntilAsync(() => sending.IsCompleted, "Send returns", ending.Token).ConfigureAwait(false);
+            await RetryCheckUntilPassedAsync(client, ending.Token).ConfigureAwait(false);
         }
         catch (Exception e)
         {
@@ -102,17 +102,17 @@ public sealed class MilenaFaultTest
         }
     }
 
-    private async Task SendAsync(MilenaClient client, CancellationToken ending)
+    private async Task SendInputsAsync(MilenaClient client, CancellationToken ending)
     {
         while (!_areFaultsOver)
         {
-            await _options.Send(client, _sent, ending).ConfigureAwait(false);
-            Interlocked.Increment(ref _sent);
-            await Task.Delay(Pace, ending).ConfigureAwait(false);
+            await _options.Send(client, _sentCount, ending).ConfigureAwait(false);
+            Interlocked.Increment(ref _sentCount);
+            await Task.Delay(StepInterval, ending).ConfigureAwait(false);
         }
     }
 
-    private async Task InflictAsync(PlannedFault fault, CancellationToken ending)
+    private async Task InjectFaultAsync(PlannedFault fault, CancellationToken ending)
     {
         var restarts = _instances.Restarts;
         var instance = _instances[fault.Instance];
@@ -120,11 +120,11 @@ public sealed class MilenaFaultTest
         {
             case Fault.InstanceKilled:
                 instance.Kill();
-                await UntilAsync(() => _instances[fault.Instance] != instance, "the instance starts again", ending).ConfigureAwait(false);
+                await WaitUntilAsync(() => _instances[fault.Instance] != instance, "the instance starts again", ending).ConfigureAwait(false);
                 break;
             case Fault.KilledBeforeCommit or Fault.KilledAfterCommit:
                 await _instances.KillAtAsync(fault.Kind, fault.Instance, ending).ConfigureAwait(false);
-                await UntilAsync(() => _instances.Restarts > restarts, "the instance starts again", ending).ConfigureAwait(false);
+                await WaitUntilAsync(() => _instances.Restarts > restarts, "the instance starts again", ending).ConfigureAwait(false);
                 break;
             case Fault.InstanceCutOff:
                 instance.CutOff();
@@ -139,7 +139,7 @@ public sealed class MilenaFaultTest
                 break;
             case Fault.NodeCutOff:
                 _broker.CutOff(fault.Node);
-                await UntilAsync(() => _broker.IsGivenUp(fault.Node), "the other nodes give the node up", ending).ConfigureAwait(false);
+                await WaitUntilAsync(() => _broker.IsGivenUp(fault.Node), "the other nodes give the node up", ending).ConfigureAwait(false);
                 await Task.Delay(fault.Length, ending).ConfigureAwait(false);
                 _broker.Heal(fault.Node);
                 break;
@@ -149,7 +149,7 @@ public sealed class MilenaFaultTest
         }
     }
 
-    private async Task CheckAsync(MilenaClient client, CancellationToken ending)
+    private async Task RetryCheckUntilPassedAsync(MilenaClient client, CancellationToken ending)
     {
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(ending);
         timeout.CancelAfter(_options.CheckTimeout);
@@ -158,7 +158,7 @@ public sealed class MilenaFaultTest
         {
             try
             {
-                await _options.Check(client, _sent, timeout.Token).WaitAsync(timeout.Token).ConfigureAwait(false);
+                await _options.Check(client, _sentCount, timeout.Token).WaitAsync(timeout.Token).ConfigureAwait(false);
                 return;
             }
             catch (Exception e)
@@ -171,7 +171,7 @@ public sealed class MilenaFaultTest
                 }
             }
 
-            await Task.Delay(BetweenChecks, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(CheckInterval, timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         while (!timeout.IsCancellationRequested);
 
@@ -179,13 +179,13 @@ public sealed class MilenaFaultTest
     }
 
     /// <summary>A fault that comes while the application still recovers would find nothing in progress.</summary>
-    private Task UntilReadingAsync(CancellationToken ending)
+    private Task WaitUntilReadingAsync(CancellationToken ending)
     {
         var before = _instances.Fetches;
-        return UntilAsync(() => _instances.Fetches > before, "an instance reads records with the client that Run has got", ending);
+        return WaitUntilAsync(() => _instances.Fetches > before, "an instance reads records with the client that Run has got", ending);
     }
 
-    private static async Task UntilAsync(Func<bool> condition, string description, CancellationToken ending)
+    private static async Task WaitUntilAsync(Func<bool> condition, string description, CancellationToken ending)
     {
         var startedAt = TimeProvider.System.GetTimestamp();
         while (!condition())
@@ -195,11 +195,11 @@ public sealed class MilenaFaultTest
                 throw new TimeoutException($"Not within {Timeout}: {description}.");
             }
 
-            await Task.Delay(Pace, ending).ConfigureAwait(false);
+            await Task.Delay(StepInterval, ending).ConfigureAwait(false);
         }
     }
 
-    private void Note(string line)
+    private void LogEvent(string line)
     {
         _options.Log?.Invoke(line);
         _events.Enqueue(line);

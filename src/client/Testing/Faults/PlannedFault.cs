@@ -5,7 +5,7 @@ namespace Milena.Testing;
 internal sealed record PlannedFault(Fault Kind, int Instance, int Node, TimeSpan Peace, TimeSpan Length, TimeSpan Jump)
 {
     /// <summary>Draws all faults before the first one runs, so that nothing that happens in a run changes what the seed gives.</summary>
-    public static List<PlannedFault> AllOf(FaultTestOptions options, int seed)
+    public static List<PlannedFault> CreatePlan(FaultTestOptions options, int seed)
     {
         var random = new Random(seed);
         var kinds = options.Faults.Where(kind => kind != Fault.NodeCutOff || options.Broker.Nodes >= 3).ToList();

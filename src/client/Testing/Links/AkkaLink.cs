@@ -12,14 +12,14 @@ internal sealed class AkkaLink : Transport
 {
     private const string Section = "akka.remote.dot-netty.tcp";
     private const string LinkKey = "milena-link";
-    private const string CutOff = "the test has cut this node off";
+    private const string CutOffReason = "the test has cut this node off";
 
     private static readonly ConcurrentDictionary<string, NodeLink> Links = new();
 
     private readonly Transport _inner;
     private readonly NodeLink _link;
     private readonly ILoggingAdapter _log;
-    private readonly ConcurrentDictionary<AssociationHandle, bool> _open = new();
+    private readonly ConcurrentDictionary<AssociationHandle, bool> _openAssociations = new();
 
     /// <summary>Called by Akka, by reflection.</summary>
     public AkkaLink(ActorSystem system, Config config)
@@ -66,13 +66,13 @@ internal sealed class AkkaLink : Transport
     {
         if (_link.IsCut)
         {
-            throw new InvalidAssociationException(CutOff);
+            throw new InvalidAssociationException(CutOffReason);
         }
 
         var handle = await _inner.Associate(remoteAddress);
-        if (!TryKeep(handle))
+        if (!TryTrackAssociation(handle))
         {
-            throw new InvalidAssociationException(CutOff);
+            throw new InvalidAssociationException(CutOffReason);
         }
 
         return handle;
@@ -90,30 +90,30 @@ internal sealed class AkkaLink : Transport
 
     private void OnCut()
     {
-        foreach (var handle in _open.Keys)
+        foreach (var handle in _openAssociations.Keys)
         {
-            End(handle);
+            CloseAssociation(handle);
         }
     }
 
     /// <returns>False if the node was cut off meanwhile.</returns>
-    private bool TryKeep(AssociationHandle handle)
+    private bool TryTrackAssociation(AssociationHandle handle)
     {
-        _open[handle] = true;
+        _openAssociations[handle] = true;
         if (_link.IsCut)
         {
-            End(handle);
+            CloseAssociation(handle);
             return false;
         }
 
         return true;
     }
 
-    private void End(AssociationHandle handle)
+    private void CloseAssociation(AssociationHandle handle)
     {
-        if (_open.TryRemove(handle, out _))
+        if (_openAssociations.TryRemove(handle, out _))
         {
-            handle.Disassociate(CutOff, _log);
+            handle.Disassociate(CutOffReason, _log);
         }
     }
 
@@ -121,7 +121,7 @@ internal sealed class AkkaLink : Transport
     {
         public void Notify(IAssociationEvent ev)
         {
-            if (ev is not InboundAssociation inbound || transport.TryKeep(inbound.Association))
+            if (ev is not InboundAssociation inbound || transport.TryTrackAssociation(inbound.Association))
             {
                 inner.Notify(ev);
             }

@@ -13,12 +13,12 @@ internal sealed class LeaderLink(ILeaderConnector inner, int follower, Func<int,
 {
     public async Task<ILeaderConnection> ConnectAsync(int leader, BrokerEndPoint endPoint, TimeSpan timeout, CancellationToken cancellation)
     {
-        await PassAsync(leader, timeout, cancellation);
+        await WaitUntilReachableAsync(leader, timeout, cancellation);
         return new Connection(this, leader, await inner.ConnectAsync(leader, endPoint, timeout, cancellation));
     }
 
     /// <exception cref="TimeoutException">The network was not healed in time.</exception>
-    private async Task PassAsync(int leader, TimeSpan timeout, CancellationToken cancellation)
+    private async Task WaitUntilReachableAsync(int leader, TimeSpan timeout, CancellationToken cancellation)
     {
         try
         {
@@ -37,9 +37,9 @@ internal sealed class LeaderLink(ILeaderConnector inner, int follower, Func<int,
         public async Task<TResponse> RequestAsync<TResponse>(ApiKey key, IRequestMessage request, TimeSpan timeout, CancellationToken cancellation)
             where TResponse : IResponseMessage
         {
-            await link.PassAsync(leader, timeout, cancellation);
+            await link.WaitUntilReachableAsync(leader, timeout, cancellation);
             var response = await inner.RequestAsync<TResponse>(key, request, timeout, cancellation);
-            await link.PassAsync(leader, timeout, cancellation);
+            await link.WaitUntilReachableAsync(leader, timeout, cancellation);
             return response;
         }
 

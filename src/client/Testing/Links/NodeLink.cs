@@ -4,7 +4,7 @@ namespace Milena.Testing;
 internal sealed class NodeLink
 {
     private readonly Lock _lock = new();
-    private TaskCompletionSource _healed = Completed();
+    private TaskCompletionSource _healed = CreateCompletedSource();
 
     /// <summary>Raised at each cut, to close the existing connections.</summary>
     public event Action? Cut;
@@ -37,7 +37,7 @@ internal sealed class NodeLink
         }
     }
 
-    private static TaskCompletionSource Completed()
+    private static TaskCompletionSource CreateCompletedSource()
     {
         var completed = new TaskCompletionSource();
         completed.SetResult();

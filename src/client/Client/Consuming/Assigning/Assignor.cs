@@ -54,7 +54,7 @@ public abstract class Assignor
     /// <summary>
     /// Sorts static members first, by instance id so that a restart does not change the order, and then the other members by member id.
     /// </summary>
-    private protected static IEnumerable<MemberSubscription> InOrder(IEnumerable<MemberSubscription> members) =>
+    private protected static IEnumerable<MemberSubscription> SortMembers(IEnumerable<MemberSubscription> members) =>
         members.OrderBy(member => member.InstanceId is null).ThenBy(member => member.InstanceId ?? member.MemberId, StringComparer.Ordinal);
 }
 

@@ -15,10 +15,10 @@ internal sealed class FlowNetwork
 
     // Edge e and its reverse e ^ 1 are stored side by side. The reverse's residual capacity is the edge's flow.
     private readonly List<int> _target = [];
-    private readonly List<int> _free = [];
+    private readonly List<int> _residualCapacity = [];
     private readonly List<long> _cost = [];
     private readonly List<List<int>> _edgesFrom = [[], []];
-    private long[] _price = [];
+    private long[] _potential = [];
     private long[] _distance = [];
 
     public int AddNode()
@@ -28,48 +28,48 @@ internal sealed class FlowNetwork
     }
 
     /// <param name="cost">For each unit of flow; not negative.</param>
-    /// <returns>The edge's number, for <see cref="FlowOf"/>.</returns>
+    /// <returns>The edge's number, for <see cref="GetFlow"/>.</returns>
     public int AddEdge(int from, int to, int capacity, long cost = 0)
     {
         var edge = _target.Count;
         _target.AddRange(to, from);
-        _free.AddRange(capacity, 0);
+        _residualCapacity.AddRange(capacity, 0);
         _cost.AddRange(cost, -cost);
         _edgesFrom[from].Add(edge);
         _edgesFrom[to].Add(edge + 1);
         return edge;
     }
 
-    public int FlowOf(int edge) => _free[edge ^ 1];
+    public int GetFlow(int edge) => _residualCapacity[edge ^ 1];
 
     /// <summary>Whether the source could send more to this node than the solution does: the source's side of the smallest minimum cut.</summary>
     public bool IsBeforeBottleneck(int node) => _distance[node] != Unreached;
 
     public void Solve()
     {
-        _price = new long[_edgesFrom.Count];
+        _potential = new long[_edgesFrom.Count];
         _distance = new long[_edgesFrom.Count];
-        while (FindDistances())
+        while (TryFindShortestPaths())
         {
-            for (var node = 0; node < _price.Length; node++)
+            for (var node = 0; node < _potential.Length; node++)
             {
-                _price[node] += Math.Min(_distance[node], _distance[Sink]);
+                _potential[node] += Math.Min(_distance[node], _distance[Sink]);
             }
 
             for (var depths = FindDepths(); depths[Sink] > 0; depths = FindDepths())
             {
-                FillPaths(depths);
+                PushBlockingFlow(depths);
             }
         }
     }
 
     /// <summary>The potentials keep this non-negative for edges with residual capacity. It is zero on all cheapest paths.</summary>
-    private long ExtraCostOf(int edge) => _cost[edge] + _price[_target[edge ^ 1]] - _price[_target[edge]];
+    private long GetReducedCost(int edge) => _cost[edge] + _potential[_target[edge ^ 1]] - _potential[_target[edge]];
 
-    private bool IsUsable(int edge) => _free[edge] > 0 && ExtraCostOf(edge) == 0;
+    private bool IsAdmissible(int edge) => _residualCapacity[edge] > 0 && GetReducedCost(edge) == 0;
 
     /// <returns>Whether a path to the sink is left.</returns>
-    private bool FindDistances()
+    private bool TryFindShortestPaths()
     {
         Array.Fill(_distance, Unreached);
         _distance[Source] = 0;
@@ -83,8 +83,8 @@ internal sealed class FlowNetwork
 
             foreach (var edge in _edgesFrom[node])
             {
-                var candidateDistance = distance + ExtraCostOf(edge);
-                if (_free[edge] > 0 && candidateDistance < _distance[_target[edge]])
+                var candidateDistance = distance + GetReducedCost(edge);
+                if (_residualCapacity[edge] > 0 && candidateDistance < _distance[_target[edge]])
                 {
                     _distance[_target[edge]] = candidateDistance;
                     nearest.Enqueue(_target[edge], candidateDistance);
@@ -105,7 +105,7 @@ internal sealed class FlowNetwork
         {
             foreach (var edge in _edgesFrom[node])
             {
-                if (depths[_target[edge]] == 0 && IsUsable(edge))
+                if (depths[_target[edge]] == 0 && IsAdmissible(edge))
                 {
                     depths[_target[edge]] = depths[node] + 1;
                     queue.Enqueue(_target[edge]);
@@ -117,7 +117,7 @@ internal sealed class FlowNetwork
     }
 
     /// <summary>Saturates all paths of the level graph. Iterative, because a path may be too long for recursion.</summary>
-    private void FillPaths(int[] depths)
+    private void PushBlockingFlow(int[] depths)
     {
         var nextEdgeIndex = new int[_edgesFrom.Count];
         var path = new Stack<int>();
@@ -126,11 +126,11 @@ internal sealed class FlowNetwork
             var node = path.TryPeek(out var last) ? _target[last] : Source;
             if (node == Sink)
             {
-                var amount = path.Min(edge => _free[edge]);
+                var amount = path.Min(edge => _residualCapacity[edge]);
                 while (path.TryPop(out var edge))
                 {
-                    _free[edge] -= amount;
-                    _free[edge ^ 1] += amount;
+                    _residualCapacity[edge] -= amount;
+                    _residualCapacity[edge ^ 1] += amount;
                 }
             }
             else if (nextEdgeIndex[node] == _edgesFrom[node].Count)
@@ -142,7 +142,7 @@ internal sealed class FlowNetwork
             else
             {
                 var edge = _edgesFrom[node][nextEdgeIndex[node]];
-                if (depths[_target[edge]] == depths[node] + 1 && IsUsable(edge))
+                if (depths[_target[edge]] == depths[node] + 1 && IsAdmissible(edge))
                 {
                     path.Push(edge);
                 }

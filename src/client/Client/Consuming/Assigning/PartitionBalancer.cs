@@ -16,13 +16,13 @@ internal readonly record struct AssignmentUnit(string Topic, int Owner, IReadOnl
 internal sealed class PartitionBalancer
 {
     private readonly IReadOnlyList<AssignmentUnit> _units;
-    private readonly Cohort[] _cohortOf;
+    private readonly Cohort[] _cohortByMember;
     private readonly int[] _assignees;
 
     private PartitionBalancer(IReadOnlyList<AssignmentUnit> units, int members)
     {
         _units = units;
-        _cohortOf = new Cohort[members];
+        _cohortByMember = new Cohort[members];
         _assignees = new int[units.Count];
     }
 
@@ -36,8 +36,8 @@ internal sealed class PartitionBalancer
         var racks = replicaRacks.Intersect(memberRacks).Where(rack => rack.Length > 0).ToList();
 
         var balancer = new PartitionBalancer(units, members.Count);
-        var cohorts = balancer.FormCohorts(members, racks);
-        var pools = balancer.FormPools(cohorts, racks);
+        var cohorts = balancer.GroupMembersIntoCohorts(members, racks);
+        var pools = balancer.GroupUnitsIntoPools(cohorts, racks);
         var tiers = new Stack<Tier>([new Tier(cohorts, pools, MinLoad: 0, MaxLoad: units.Count)]);
         while (tiers.TryPop(out var tier))
         {
@@ -48,18 +48,18 @@ internal sealed class PartitionBalancer
 
             if (tier.MaxLoad - tier.MinLoad > 1)
             {
-                Array.ForEach(Split(tier), tiers.Push);
+                Array.ForEach(SplitTier(tier), tiers.Push);
             }
             else
             {
-                balancer.Assign(tier);
+                balancer.AssignTier(tier);
             }
         }
 
         return balancer._assignees;
     }
 
-    private List<Cohort> FormCohorts(IReadOnlyList<MemberSubscription> members, List<string> racks)
+    private List<Cohort> GroupMembersIntoCohorts(IReadOnlyList<MemberSubscription> members, List<string> racks)
     {
         var topicNumbers = _units.Select(unit => unit.Topic).Distinct().Index().ToDictionary(topic => topic.Item, topic => topic.Index);
         var cohorts = new OrderedDictionary<(string Topics, int Rack), Cohort>();
@@ -68,8 +68,8 @@ internal sealed class PartitionBalancer
             // Most groups have one subscription, and comparing it is much cheaper than building its key.
             if (index > 0 && members[index - 1].Rack == member.Rack && members[index - 1].Topics.SequenceEqual(member.Topics))
             {
-                _cohortOf[index] = _cohortOf[index - 1];
-                _cohortOf[index].Members.Add(index);
+                _cohortByMember[index] = _cohortByMember[index - 1];
+                _cohortByMember[index].Members.Add(index);
                 continue;
             }
 
@@ -83,13 +83,13 @@ internal sealed class PartitionBalancer
             }
 
             cohort.Members.Add(index);
-            _cohortOf[index] = cohort;
+            _cohortByMember[index] = cohort;
         }
 
         return [.. cohorts.Values];
     }
 
-    private List<Pool> FormPools(List<Cohort> cohorts, List<string> racks)
+    private List<Pool> GroupUnitsIntoPools(List<Cohort> cohorts, List<string> racks)
     {
         var unitsByTopic = Enumerable.Range(0, _units.Count).ToLookup(unit => _units[unit].Topic);
         var subscribersByTopic = cohorts
@@ -125,7 +125,7 @@ internal sealed class PartitionBalancer
     /// With every member limited to that load, the pools before the bottleneck have more units than their subscribers can take. These members are
     /// full, so no even assignment gives them a unit of another pool, and the two parts can be solved apart.
     /// </remarks>
-    private static Tier[] Split(Tier tier)
+    private static Tier[] SplitTier(Tier tier)
     {
         var load = Math.Clamp(tier.UnitCount / tier.MemberCount, tier.MinLoad + 1, tier.MaxLoad - 1);
         var network = new FlowNetwork();
@@ -156,7 +156,7 @@ internal sealed class PartitionBalancer
 
     /// <summary>Assigns a tier whose loads differ by at most one. Every complete flow is then even, and the costs decide among them.</summary>
     /// <remarks>A unit flows from its pool to its owner, or through a cohort to any of its members at the cost of a move.</remarks>
-    private void Assign(Tier tier)
+    private void AssignTier(Tier tier)
     {
         const int moveCost = 1;
         var remoteReadCost = tier.UnitCount + 1L; // More than all moves together.
@@ -171,7 +171,7 @@ internal sealed class PartitionBalancer
         foreach (var member in tier.Cohorts.SelectMany(cohort => cohort.Members))
         {
             memberNodes[member] = network.AddNode();
-            memberEdges[member] = network.AddEdge(cohortNodes[_cohortOf[member]], memberNodes[member], int.MaxValue);
+            memberEdges[member] = network.AddEdge(cohortNodes[_cohortByMember[member]], memberNodes[member], int.MaxValue);
             network.AddEdge(memberNodes[member], FlowNetwork.Sink, tier.MinLoad);
             network.AddEdge(memberNodes[member], remainder, 1);
         }
@@ -183,16 +183,16 @@ internal sealed class PartitionBalancer
         var movedUnitsByCohort = tier.Cohorts.ToDictionary(cohort => cohort, _ => new List<int>());
         foreach (var (pool, toOwners, toCohorts) in routes)
         {
-            var kept = toOwners.SelectMany(route => PickEvenly(route.Units, network.FlowOf(route.Edge))).ToList();
+            var kept = toOwners.SelectMany(route => PickEvenly(route.Units, network.GetFlow(route.Edge))).ToList();
             kept.ForEach(unit => _assignees[unit] = _units[unit].Owner);
-            var quotas = toCohorts.Select(route => (route.Cohort, network.FlowOf(route.Edge)));
-            Distribute(pool.Units.Except(kept), quotas, (unit, cohort) => movedUnitsByCohort[cohort].Add(unit));
+            var quotas = toCohorts.Select(route => (route.Cohort, network.GetFlow(route.Edge)));
+            DistributeRoundRobin(pool.Units.Except(kept), quotas, (unit, cohort) => movedUnitsByCohort[cohort].Add(unit));
         }
 
         foreach (var cohort in tier.Cohorts)
         {
-            var quotas = cohort.Members.Select(member => (member, network.FlowOf(memberEdges[member])));
-            Distribute(movedUnitsByCohort[cohort].Order(), quotas, (unit, member) => _assignees[unit] = member);
+            var quotas = cohort.Members.Select(member => (member, network.GetFlow(memberEdges[member])));
+            DistributeRoundRobin(movedUnitsByCohort[cohort].Order(), quotas, (unit, member) => _assignees[unit] = member);
         }
 
         Routes AddPoolEdges(Pool pool)
@@ -205,7 +205,7 @@ internal sealed class PartitionBalancer
             foreach (var ownedUnits in pool.Units.GroupBy(unit => _units[unit].Owner))
             {
                 var owner = ownedUnits.Key;
-                if (owner >= 0 && costs.TryGetValue(_cohortOf[owner], out var cost))
+                if (owner >= 0 && costs.TryGetValue(_cohortByMember[owner], out var cost))
                 {
                     var edge = network.AddEdge(node, memberNodes[owner], ownedUnits.Count(), cost);
                     poolRoutes.ToOwners.Add((ownedUnits.ToList(), edge));
@@ -227,7 +227,7 @@ internal sealed class PartitionBalancer
         Enumerable.Range(0, count).Select(index => units[(int)((long)index * units.Count / count)]);
 
     /// <summary>Gives the units to the recipients in turn, until each has its quota.</summary>
-    private static void Distribute<T>(IEnumerable<int> units, IEnumerable<(T Recipient, int Quota)> quotas, Action<int, T> assign)
+    private static void DistributeRoundRobin<T>(IEnumerable<int> units, IEnumerable<(T Recipient, int Quota)> quotas, Action<int, T> assign)
     {
         var turns = new Queue<(T Recipient, int Quota)>(quotas.Where(turn => turn.Quota > 0));
         foreach (var unit in units)

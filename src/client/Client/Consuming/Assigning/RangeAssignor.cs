@@ -13,7 +13,7 @@ internal sealed class RangeAssignor : Assignor
     public override Dictionary<string, List<TopicPartition>> Assign(
         IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics)
     {
-        var sortedMembers = InOrder(members).ToList();
+        var sortedMembers = SortMembers(members).ToList();
         var subscribers = sortedMembers.Index().SelectMany(member => member.Item.Topics.Distinct(), (member, topic) => (topic, member.Index))
             .ToLookup(pair => pair.topic, pair => pair.Index);
         var assignments = members.ToDictionary(member => member.MemberId, _ => new List<TopicPartition>());
@@ -26,7 +26,7 @@ internal sealed class RangeAssignor : Assignor
             // All topics of the group get the same assignment, so the first one stands for them.
             var firstTopic = coPartitionedTopics.First();
             var readers = subscribers[firstTopic].Select(index => sortedMembers[index] with { Topics = [firstTopic] }).ToList();
-            var assignees = Ranges(coPartitionedTopics.Key.Partitions, readers.Count);
+            var assignees = AssignContiguousRanges(coPartitionedTopics.Key.Partitions, readers.Count);
             if (readers.Exists(reader => !string.IsNullOrEmpty(reader.Rack)))
             {
                 var racks = coPartitionedTopics.Select(topic => topics[topic].Racks).OfType<IReadOnlyList<IReadOnlySet<string>>>().ToList();
@@ -48,7 +48,7 @@ internal sealed class RangeAssignor : Assignor
     }
 
     /// <returns>For each partition, the index of its member. The first members take the partitions that do not divide evenly.</returns>
-    private static int[] Ranges(int partitions, int members)
+    private static int[] AssignContiguousRanges(int partitions, int members)
     {
         var assignees = new List<int>();
         for (var member = 0; member < members; member++)

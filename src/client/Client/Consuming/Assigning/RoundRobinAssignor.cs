@@ -10,7 +10,7 @@ internal sealed class RoundRobinAssignor : Assignor
         IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics)
     {
         var assignments = members.ToDictionary(member => member.MemberId, _ => new List<TopicPartition>());
-        var sortedMembers = InOrder(members).ToList();
+        var sortedMembers = SortMembers(members).ToList();
         var next = 0;
         foreach (var (topic, topicInfo) in topics.OrderBy(topic => topic.Key, StringComparer.Ordinal))
         {

@@ -61,7 +61,7 @@ internal sealed record OwnershipClaim(IReadOnlyList<TopicPartition> Partitions, 
 /// <summary>The common part of both sticky assignors: settles who owns each partition, and lets <see cref="PartitionBalancer"/> decide.</summary>
 internal abstract class StickyAssignorBase : Assignor
 {
-    private const int Disputed = -1;
+    private const int NoOwner = -1;
 
     /// <remarks>
     /// A cooperative assignor leaves a partition unassigned while a member other than its new owner may be reading it (KIP-429). That member revokes
@@ -70,8 +70,8 @@ internal abstract class StickyAssignorBase : Assignor
     public override Dictionary<string, List<TopicPartition>> Assign(
         IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics)
     {
-        var sortedMembers = InOrder(members).ToList();
-        var owners = OwnersOf(sortedMembers);
+        var sortedMembers = SortMembers(members).ToList();
+        var owners = ResolveOwners(sortedMembers);
         var subscribedTopics = members
             .SelectMany(member => member.Topics)
             .Distinct()
@@ -99,7 +99,7 @@ internal abstract class StickyAssignorBase : Assignor
 
         AssignmentUnit CreateUnit(TopicPartition partition)
         {
-            var owner = owners.TryGetValue(partition, out var claim) ? claim.Member : Disputed;
+            var owner = owners.TryGetValue(partition, out var claim) ? claim.Member : NoOwner;
             var racks = topics[partition.Topic].Racks;
             IReadOnlyList<IReadOnlySet<string>> replicaRacks = racks is null ? [] : [racks[partition.Partition]];
             return new AssignmentUnit(partition.Topic, owner, replicaRacks);
@@ -109,7 +109,7 @@ internal abstract class StickyAssignorBase : Assignor
     protected abstract OwnershipClaim ClaimOf(MemberSubscription member);
 
     /// <summary>The claim of the latest generation wins. If two members have that generation, neither owns the partition.</summary>
-    private Dictionary<TopicPartition, (int Member, int Generation)> OwnersOf(List<MemberSubscription> members)
+    private Dictionary<TopicPartition, (int Member, int Generation)> ResolveOwners(List<MemberSubscription> members)
     {
         var owners = new Dictionary<TopicPartition, (int Member, int Generation)>();
         foreach (var (member, claim) in members.Select(ClaimOf).Index())
@@ -122,7 +122,7 @@ internal abstract class StickyAssignorBase : Assignor
                 }
                 else if (rival.Generation == claim.Generation && rival.Member != member)
                 {
-                    owners[partition] = (Disputed, claim.Generation);
+                    owners[partition] = (NoOwner, claim.Generation);
                 }
             }
         }

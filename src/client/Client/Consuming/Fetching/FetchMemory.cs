@@ -13,27 +13,27 @@ internal sealed class FetchMemory(ServiceMemory memory) : IDisposable
     /// </summary>
     private const int UnreservedBytes = 1 << 20;
 
-    private const int ShortBytes = 64 << 10;
-    private const int UsualBytes = 4 << 20;
+    private const int LowMemoryBufferBytes = 64 << 10;
+    private const int DefaultBufferBytes = 4 << 20;
 
-    private readonly MemoryReservation _held = memory.Open("Decompressing a record batch");
+    private readonly MemoryReservation _reservation = memory.Open("Decompressing a record batch");
     private readonly ConcurrentDictionary<int, long> _lastBytesByBroker = new();
 
     public bool IsShort => memory.IsShort;
 
     /// <summary>The bytes of decompressed records at which a batch for the application ends.</summary>
-    public int MaxBatchBytes => IsShort ? ShortBytes : UsualBytes;
+    public int MaxBatchBytes => IsShort ? LowMemoryBufferBytes : DefaultBufferBytes;
 
     /// <summary>Reserves memory for a fetch, by the size of the broker's last response.</summary>
     /// <returns>The limit for the response, which must be passed to <see cref="EndFetch"/>.</returns>
     public int BeginFetch(int broker, int maxBytes)
     {
         // Allow twice the last response, but at most a quarter of the spare memory.
-        var lastResponseBytes = _lastBytesByBroker.GetValueOrDefault(broker, UsualBytes);
+        var lastResponseBytes = _lastBytesByBroker.GetValueOrDefault(broker, DefaultBufferBytes);
         var expectedBytes = Math.Min(2 * lastResponseBytes, memory.SpareBufferBytes / 4);
-        var allowedBytes = IsShort ? ShortBytes : Math.Max(expectedBytes, UnreservedBytes);
+        var allowedBytes = IsShort ? LowMemoryBufferBytes : Math.Max(expectedBytes, UnreservedBytes);
         var limit = (int)Math.Min(maxBytes, allowedBytes);
-        _held.Overdraw(Math.Max(0, limit - UnreservedBytes));
+        _reservation.Overdraw(Math.Max(0, limit - UnreservedBytes));
         return limit;
     }
 
@@ -41,8 +41,8 @@ internal sealed class FetchMemory(ServiceMemory memory) : IDisposable
     public void EndFetch(int broker, int limit, long bytes)
     {
         _lastBytesByBroker[broker] = bytes;
-        _held.Overdraw(bytes);
-        _held.Shrink(Math.Max(0, limit - UnreservedBytes));
+        _reservation.Overdraw(bytes);
+        _reservation.Shrink(Math.Max(0, limit - UnreservedBytes));
     }
 
     /// <summary>As <see cref="Compression.TryDecompress"/>. The output's capacity must be passed to <see cref="Release"/>.</summary>
@@ -50,36 +50,36 @@ internal sealed class FetchMemory(ServiceMemory memory) : IDisposable
     public bool TryDecompress(CompressionCodec codec, ReadOnlySpan<byte> input, out PooledBytes? output, out string reason)
     {
         // A batch does not state its decompressed size, so the bound doubles until the batch fits.
-        for (var bound = UsualBytes; ; bound *= 2)
+        for (var bound = DefaultBufferBytes; ; bound *= 2)
         {
             // A buffer that grows exists twice for a moment.
-            var reserved = bound == UsualBytes ? 0 : 2L * bound;
-            Reserve(reserved);
+            var reserved = bound == DefaultBufferBytes ? 0 : 2L * bound;
+            ReserveOrThrow(reserved);
             try
             {
                 var error = Compression.Decompress(codec, input, bound, out output, out reason);
                 if (error != ErrorCode.MessageTooLarge || bound >= Compression.MaxDecompressedBound)
                 {
-                    _held.Overdraw(output?.Capacity ?? 0);
+                    _reservation.Overdraw(output?.Capacity ?? 0);
                     return error == ErrorCode.None;
                 }
             }
             finally
             {
-                _held.Shrink(reserved);
+                _reservation.Shrink(reserved);
             }
         }
     }
 
-    public void Release(long bytes) => _held.Shrink(bytes);
+    public void Release(long bytes) => _reservation.Shrink(bytes);
 
-    public void Dispose() => _held.Dispose();
+    public void Dispose() => _reservation.Dispose();
 
-    private void Reserve(long bytes)
+    private void ReserveOrThrow(long bytes)
     {
         try
         {
-            _held.Grow(bytes);
+            _reservation.Grow(bytes);
         }
         catch (MemoryLimitException e)
         {

@@ -9,27 +9,27 @@ namespace Milena.Client;
 /// <remarks>Only one request may be in flight at a time, because each request has its own session epoch.</remarks>
 internal sealed class FetchSession
 {
-    private const int First = 0;
-    private const int Sessionless = -1;
+    private const int InitialEpoch = 0;
+    private const int SessionlessEpoch = -1;
     private const int NoSessionId = 0;
 
     private readonly Dictionary<TopicPartition, Sent> _sent = [];
-    private readonly Dictionary<Guid, string> _names = [];
-    private readonly Dictionary<TopicPartition, long> _ends = [];
+    private readonly Dictionary<Guid, string> _topicNamesById = [];
+    private readonly Dictionary<TopicPartition, long> _endOffsets = [];
     private int _id;
     private int _epoch;
 
     private readonly record struct Sent(Guid TopicId, long Offset, int Epoch, int MaxBytes);
 
     /// <summary>For a single request, of which the broker keeps nothing.</summary>
-    public static FetchSession None() => new() { _epoch = Sessionless };
+    public static FetchSession CreateSessionless() => new() { _epoch = SessionlessEpoch };
 
     /// <summary>Fills a request with the changes to the partitions that are to be fetched.</summary>
     /// <param name="wanted">In the order in which they are served when not all fit into the response.</param>
-    public void Fill(FetchRequest request, IReadOnlyList<PartitionPosition> wanted, ClusterView view, int maxPartitionBytes)
+    public void FillRequest(FetchRequest request, IReadOnlyList<PartitionPosition> wanted, ClusterView view, int maxPartitionBytes)
     {
         var current = wanted
-            .Select(position => (position.Partition, State: StateOf(position, view, maxPartitionBytes)))
+            .Select(position => (position.Partition, State: GetPartitionState(position, view, maxPartitionBytes)))
             .ToList();
         if (current.Exists(entry => HasTopicIdChanged(entry.Partition, entry.State)))
         {
@@ -39,11 +39,11 @@ internal sealed class FetchSession
 
         request.SessionId = _id;
         request.SessionEpoch = _epoch;
-        if (_epoch == First)
+        if (_epoch == InitialEpoch)
         {
             _sent.Clear();
-            _names.Clear();
-            _ends.Clear();
+            _topicNamesById.Clear();
+            _endOffsets.Clear();
         }
 
         var changed = current.Where(entry => HasStateChanged(entry.Partition, entry.State)).ToList();
@@ -63,7 +63,7 @@ internal sealed class FetchSession
         foreach (var (partition, state) in changed)
         {
             _sent[partition] = state;
-            _names[state.TopicId] = partition.Topic;
+            _topicNamesById[state.TopicId] = partition.Topic;
             // A topic may appear repeatedly. Grouping by topic would let an idle partition pull its busy siblings ahead of all other topics.
             if (request.Topics.Count == 0 || request.Topics[^1].Topic != partition.Topic)
             {
@@ -89,7 +89,7 @@ internal sealed class FetchSession
         foreach (var (partition, _) in forgotten)
         {
             _sent.Remove(partition);
-            _ends.Remove(partition);
+            _endOffsets.Remove(partition);
         }
 
         request.ForgottenTopicsData =
@@ -102,16 +102,16 @@ internal sealed class FetchSession
     }
 
     /// <summary>Which topic a part of a response is about; null if it was not requested.</summary>
-    public string? TopicOf(FetchResponse.FetchableTopicResponse topic) =>
-        string.IsNullOrEmpty(topic.Topic) ? _names.GetValueOrDefault(topic.TopicId) : topic.Topic;
+    public string? GetTopicName(FetchResponse.FetchableTopicResponse topic) =>
+        string.IsNullOrEmpty(topic.Topic) ? _topicNamesById.GetValueOrDefault(topic.TopicId) : topic.Topic;
 
     /// <summary>Records the end offset that the broker reported for a partition; -1 after an error.</summary>
-    public void SetEndOffset(TopicPartition partition, long offset) => _ends[partition] = offset;
+    public void SetEndOffset(TopicPartition partition, long offset) => _endOffsets[partition] = offset;
 
     /// <summary>
     /// The last end offset that the broker reported, or -1. It is kept because the broker does not repeat unchanged partitions, even after a seek.
     /// </summary>
-    public long EndOf(TopicPartition partition) => _ends.GetValueOrDefault(partition, -1);
+    public long GetEndOffset(TopicPartition partition) => _endOffsets.GetValueOrDefault(partition, -1);
 
     /// <summary>Notes the response to the last request.</summary>
     public void OnResponse(ErrorCode error, int sessionId)
@@ -119,7 +119,7 @@ internal sealed class FetchSession
         if (error == ErrorCode.FetchSessionIdNotFound)
         {
             _id = NoSessionId;
-            _epoch = First;
+            _epoch = InitialEpoch;
         }
         else if (error != ErrorCode.None)
         {
@@ -129,7 +129,7 @@ internal sealed class FetchSession
         {
             // The broker has no space for a session, so the next request is a full one.
             _id = NoSessionId;
-            _epoch = First;
+            _epoch = InitialEpoch;
         }
         else
         {
@@ -142,9 +142,9 @@ internal sealed class FetchSession
     /// <summary>
     /// Call it when the broker's session state is unknown, as after a lost response. The next request closes the session and starts a new one.
     /// </summary>
-    public void Restart() => _epoch = First;
+    public void Restart() => _epoch = InitialEpoch;
 
-    private static Sent StateOf(PartitionPosition position, ClusterView view, int maxPartitionBytes)
+    private static Sent GetPartitionState(PartitionPosition position, ClusterView view, int maxPartitionBytes)
     {
         var topic = view.Topics.GetValueOrDefault(position.Partition.Topic);
         var leaderEpoch = topic?.Find(position.Partition.Partition)?.LeaderEpoch ?? -1;

@@ -17,21 +17,21 @@ internal sealed class FetchedRecords(
     bool checkCrcs, Action release, FetchMemory? memory = null)
 {
     private readonly HashSet<long> _abortedProducers = [];
-    private readonly Queue<FetchResponse.AbortedTransaction> _aborted = new((aborted ?? []).OrderBy(transaction => transaction.FirstOffset));
-    private ReadOnlyMemory<byte> _left = batches;
+    private readonly Queue<FetchResponse.AbortedTransaction> _abortedTransactions = new((aborted ?? []).OrderBy(transaction => transaction.FirstOffset));
+    private ReadOnlyMemory<byte> _remainingBatches = batches;
     private RecordBatchHeader _header;
     private ReadOnlyMemory<byte> _records;
-    private PooledBytes? _unpacked;
-    private int _at;
-    private int _lastBytes;
-    private int _read;
+    private PooledBytes? _decompressed;
+    private int _readPosition;
+    private int _lastRecordBytes;
+    private int _unreportedRecordCount;
 
     public PartitionPosition Position => position;
 
     public int Bytes { get; } = batches.Length;
 
     /// <summary>The decompressed size of the record that was read last.</summary>
-    public int LastRecordBytes => _lastBytes;
+    public int LastRecordBytes => _lastRecordBytes;
 
     /// <summary>The offset after the last record that was read or skipped.</summary>
     public long NextOffset { get; private set; } = from;
@@ -49,11 +49,11 @@ internal sealed class FetchedRecords(
     {
         while (true)
         {
-            var reader = new RecordReader(_records.Span[_at..]);
+            var reader = new RecordReader(_records.Span[_readPosition..]);
             if (reader.TryRead(out var record))
             {
-                _lastBytes = reader.Position;
-                _at += _lastBytes;
+                _lastRecordBytes = reader.Position;
+                _readPosition += _lastRecordBytes;
                 var offset = _header.BaseOffset + record.OffsetDelta;
                 if (offset < NextOffset)
                 {
@@ -61,7 +61,7 @@ internal sealed class FetchedRecords(
                 }
 
                 NextOffset = offset + 1;
-                _read++;
+                _unreportedRecordCount++;
                 try
                 {
                     result = read(_header, record, offset);
@@ -76,10 +76,10 @@ internal sealed class FetchedRecords(
 
             if (reader.Failed)
             {
-                throw Damaged("a record in the batch is malformed.");
+                throw CreateCorruptBatchError("a record in the batch is malformed.");
             }
 
-            if (!NextBatch())
+            if (!TryOpenNextBatch())
             {
                 result = default!;
                 return false;
@@ -93,12 +93,12 @@ internal sealed class FetchedRecords(
     /// <exception cref="UnreadableRecordException">The batch is damaged.</exception>
     public bool TryReadBatch(out RecordBatchHeader header, out ReadOnlyMemory<byte> records)
     {
-        var isRead = NextBatch();
+        var isRead = TryOpenNextBatch();
         header = _header;
         records = _records;
         if (!records.IsEmpty)
         {
-            _read += header.RecordCount;
+            _unreportedRecordCount += header.RecordCount;
         }
 
         return isRead;
@@ -107,15 +107,15 @@ internal sealed class FetchedRecords(
     /// <summary>Lets the next call of <see cref="TryRead"/> begin with the record that the last one has returned.</summary>
     public void StepBack()
     {
-        _at -= _lastBytes;
-        _read--;
+        _readPosition -= _lastRecordBytes;
+        _unreportedRecordCount--;
         NextOffset--;
     }
 
     /// <summary>Reports the records read since the last call to telemetry. May run concurrently with the reader.</summary>
     public void RecordConsumed()
     {
-        var count = Interlocked.Exchange(ref _read, 0);
+        var count = Interlocked.Exchange(ref _unreportedRecordCount, 0);
         if (count > 0)
         {
             ClientTelemetry.RecordConsumed(position.Partition, count);
@@ -125,21 +125,21 @@ internal sealed class FetchedRecords(
     public void Release()
     {
         RecordConsumed();
-        ReleaseUnpacked();
+        ReleaseDecompressedBuffer();
         release();
     }
 
-    private void ReleaseUnpacked()
+    private void ReleaseDecompressedBuffer()
     {
-        if (_unpacked is { } buffer)
+        if (_decompressed is { } buffer)
         {
-            _unpacked = null;
+            _decompressed = null;
             memory?.Release(buffer.Capacity);
             buffer.Dispose();
         }
     }
 
-    private bool NextBatch()
+    private bool TryOpenNextBatch()
     {
         if (_header.BatchLength > 0)
         {
@@ -148,10 +148,10 @@ internal sealed class FetchedRecords(
         }
 
         _records = default;
-        _at = 0;
-        ReleaseUnpacked();
+        _readPosition = 0;
+        ReleaseDecompressedBuffer();
         // The last batch may be incomplete, because the broker cuts the response at its size limit.
-        if (RecordBatchHeader.TryRead(_left.Span, out _header) != ErrorCode.None || _header.SizeInBytes > _left.Length)
+        if (RecordBatchHeader.TryRead(_remainingBatches.Span, out _header) != ErrorCode.None || _header.SizeInBytes > _remainingBatches.Length)
         {
             _header = default;
             return false;
@@ -159,7 +159,7 @@ internal sealed class FetchedRecords(
 
         try
         {
-            Open(_left[.._header.SizeInBytes]);
+            OpenBatch(_remainingBatches[.._header.SizeInBytes]);
         }
         catch (Exception e) when (e is not UnreadableRecordException)
         {
@@ -168,19 +168,19 @@ internal sealed class FetchedRecords(
             throw;
         }
 
-        _left = _left[_header.SizeInBytes..];
+        _remainingBatches = _remainingBatches[_header.SizeInBytes..];
         return true;
     }
 
-    private void Open(ReadOnlyMemory<byte> batch)
+    private void OpenBatch(ReadOnlyMemory<byte> batch)
     {
         if (checkCrcs && RecordBatchHeader.ComputeCrc(batch.Span) != _header.Crc)
         {
-            throw Damaged("the batch has a wrong CRC.");
+            throw CreateCorruptBatchError("the batch has a wrong CRC.");
         }
 
         LeaderEpoch = _header.LeaderEpoch;
-        if (IsHidden(batch.Span))
+        if (ShouldSkipBatch(batch.Span))
         {
             return;
         }
@@ -190,10 +190,10 @@ internal sealed class FetchedRecords(
         {
             if (!TryDecompressRecords(out var reason))
             {
-                throw Damaged($"the batch cannot be unpacked: {reason}");
+                throw CreateCorruptBatchError($"the batch cannot be unpacked: {reason}");
             }
 
-            _records = _unpacked!.Memory;
+            _records = _decompressed!.Memory;
         }
     }
 
@@ -201,24 +201,24 @@ internal sealed class FetchedRecords(
     {
         if (memory is not null)
         {
-            return memory.TryDecompress(_header.Codec, _records.Span, out _unpacked, out reason);
+            return memory.TryDecompress(_header.Codec, _records.Span, out _decompressed, out reason);
         }
 
         return Compression.TryDecompress(
-            _header.Codec, _records.Span, Compression.MaxDecompressedBound, out _unpacked, out reason);
+            _header.Codec, _records.Span, Compression.MaxDecompressedBound, out _decompressed, out reason);
     }
 
-    private UnreadableRecordException Damaged(string problem) =>
+    private UnreadableRecordException CreateCorruptBatchError(string problem) =>
         new(ErrorCode.CorruptMessage, position.Partition, Math.Max(NextOffset, _header.BaseOffset),
             Math.Max(NextOffset, _header.NextOffset), problem);
 
     /// <summary>Whether a batch holds nothing for applications: a marker, or records of an aborted transaction.</summary>
     /// <remarks>Call it for each batch in order: it tracks which producers are inside an aborted transaction.</remarks>
-    private bool IsHidden(ReadOnlySpan<byte> batch)
+    private bool ShouldSkipBatch(ReadOnlySpan<byte> batch)
     {
-        while (_aborted.TryPeek(out var transaction) && transaction.FirstOffset <= _header.LastOffset)
+        while (_abortedTransactions.TryPeek(out var transaction) && transaction.FirstOffset <= _header.LastOffset)
         {
-            _abortedProducers.Add(_aborted.Dequeue().ProducerId);
+            _abortedProducers.Add(_abortedTransactions.Dequeue().ProducerId);
         }
 
         if (!_header.IsControl)

@@ -16,27 +16,27 @@ namespace Milena.Client;
 internal sealed partial class Fetcher : IAsyncDisposable
 {
     // One response is read while the next one comes.
-    private const int MaxWaiting = 2;
+    private const int MaxBufferedFetchesPerPartition = 2;
 
     /// <summary>A pseudo broker id for the group coordinator, from which committed offsets are fetched.</summary>
-    private const int Group = -2;
-    private const int Nobody = -1;
+    private const int CoordinatorPseudoBroker = -2;
+    private const int NoLeader = -1;
 
     private readonly ClusterLink _cluster;
     private readonly ConsumerOptions _options;
-    private readonly Action _news;
+    private readonly Action _wakeReader;
     private readonly PartitionFetch _fetch;
     private readonly Lock _lock = new();
     private readonly LinkedList<FetchedRecords> _fetched = [];
     private readonly Queue<Failure> _failures = [];
     private readonly Dictionary<(int Broker, bool IsExtra), Task> _inFlight = [];
-    private readonly Dictionary<int, int> _attempts = [];
+    private readonly Dictionary<int, int> _failedAttemptsByBroker = [];
     private readonly CancellationTokenSource _stopping;
     private readonly ILogger _logger;
     private Dictionary<TopicPartition, PartitionPosition> _positions = [];
-    private long _turn;
+    private long _lastFetchSequence;
     private bool _isFull;
-    private long _againAt = long.MaxValue;
+    private long _nextRetryAt = long.MaxValue;
 
     /// <param name="committed">Asks the group for offsets; null without a group.</param>
     /// <param name="news">Called when there is something to take.</param>
@@ -46,7 +46,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
     {
         _cluster = cluster;
         _options = options;
-        _news = news;
+        _wakeReader = news;
         _stopping = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
         _logger = cluster.Options.Logs.CreateLogger("Milena.Client.Consumer");
         if (cluster.Options.Memory is { } budget)
@@ -72,7 +72,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
     public PartitionPosition? Find(TopicPartition partition) => Volatile.Read(ref _positions).GetValueOrDefault(partition);
 
     /// <summary>Adds positions. An existing position for the same partition is dropped, together with its fetched records.</summary>
-    public void Set(IEnumerable<PartitionPosition> positions) => Change(changed =>
+    public void SetPositions(IEnumerable<PartitionPosition> positions) => UpdatePositions(changed =>
     {
         foreach (var position in positions)
         {
@@ -87,7 +87,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
     });
 
     /// <summary>Replaces a position, unless a seek or a revocation has dropped it meanwhile.</summary>
-    public void Replace(PartitionPosition before, PartitionPosition after) => Change(changed =>
+    public void Replace(PartitionPosition before, PartitionPosition after) => UpdatePositions(changed =>
     {
         if (!before.IsDropped)
         {
@@ -98,7 +98,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
     });
 
     /// <summary>Stops reading these partitions.</summary>
-    public void Drop(IEnumerable<TopicPartition> partitions) => Change(changed =>
+    public void Drop(IEnumerable<TopicPartition> partitions) => UpdatePositions(changed =>
     {
         foreach (var partition in partitions)
         {
@@ -132,10 +132,10 @@ internal sealed partial class Fetcher : IAsyncDisposable
 
                 foreach (var position in failure.Positions)
                 {
-                    position.PausedUntil = After(_cluster.Options.RetryBackoff);
+                    position.PausedUntil = GetTimestampAfter(_cluster.Options.RetryBackoff);
                 }
 
-                Fetch();
+                SendFetches();
                 throw failure.Error;
             }
 
@@ -168,13 +168,13 @@ internal sealed partial class Fetcher : IAsyncDisposable
     }
 
     /// <summary>Call it when the application has read all these records, or abandons the rest.</summary>
-    public void Done(FetchedRecords fetched)
+    public void ReleaseRecords(FetchedRecords fetched)
     {
         bool hasCapacity;
         Exception? deferredError = null;
         lock (_lock)
         {
-            var wasAtLimit = fetched.Position.Waiting >= MaxWaiting;
+            var wasAtLimit = fetched.Position.Waiting >= MaxBufferedFetchesPerPartition;
             fetched.Position.Waiting--;
 
             // Fetch only if a limit held this partition back. Otherwise its next fetch has already been sent.
@@ -194,7 +194,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
 
         if (hasCapacity)
         {
-            Fetch();
+            SendFetches();
         }
     }
 
@@ -212,7 +212,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
 
             position.FetchOffset = nextOffset;
             position.FetchedEpoch = leaderEpoch;
-            position.Turn = ++_turn;
+            position.Turn = ++_lastFetchSequence;
             position.Waiting++;
             _fetched.AddLast(fetched);
             return true;
@@ -220,7 +220,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
     }
 
     /// <summary>Changes positions under the fetcher's lock.</summary>
-    public void Locked(Action change)
+    public void RunLocked(Action change)
     {
         lock (_lock)
         {
@@ -260,11 +260,11 @@ internal sealed partial class Fetcher : IAsyncDisposable
             _failures.Enqueue(new Failure(positions, error));
         }
 
-        _news();
+        _wakeReader();
     }
 
     /// <summary>Sends a fetch for the partitions that have none in flight, as far as there is space for the records.</summary>
-    public void Fetch()
+    public void SendFetches()
     {
         lock (_lock)
         {
@@ -276,12 +276,12 @@ internal sealed partial class Fetcher : IAsyncDisposable
                 return;
             }
 
-            foreach (var (broker, positions) in Wanted())
+            foreach (var (broker, positions) in GroupFetchablePositionsByBroker())
             {
                 positions.ForEach(position => position.IsRequested = true);
                 positions.Sort((left, right) => left.Turn.CompareTo(right.Turn));
                 var isExtra = _inFlight.ContainsKey((broker, IsExtra: false));
-                _inFlight[(broker, isExtra)] = Task.Run(() => FetchAsync(broker, isExtra, positions));
+                _inFlight[(broker, isExtra)] = Task.Run(() => FetchFromBrokerAsync(broker, isExtra, positions));
             }
         }
     }
@@ -300,7 +300,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
         _stopping.Dispose();
     }
 
-    private void Change(Action<Dictionary<TopicPartition, PartitionPosition>> change)
+    private void UpdatePositions(Action<Dictionary<TopicPartition, PartitionPosition>> change)
     {
         lock (_lock)
         {
@@ -320,11 +320,11 @@ internal sealed partial class Fetcher : IAsyncDisposable
         }
 
         Changed.Notify();
-        Fetch();
+        SendFetches();
     }
 
     /// <summary>The partitions to fetch now, by broker, for brokers that can be asked.</summary>
-    private Dictionary<int, List<PartitionPosition>> Wanted()
+    private Dictionary<int, List<PartitionPosition>> GroupFetchablePositionsByBroker()
     {
         var now = _cluster.Options.Time.GetTimestamp();
         var view = _cluster.View;
@@ -337,14 +337,14 @@ internal sealed partial class Fetcher : IAsyncDisposable
                 continue;
             }
 
-            var broker = BrokerOf(position, view, now);
+            var broker = SelectBroker(position, view, now);
             if (!CanSendTo(broker))
             {
                 continue;
             }
 
             var mustDrainBeforeReset = position.Waiting > 0 && position.Stage != PositionStage.Known;
-            if (position.Waiting >= MaxWaiting || mustDrainBeforeReset)
+            if (position.Waiting >= MaxBufferedFetchesPerPartition || mustDrainBeforeReset)
             {
                 // Skip the whole broker. A fetch without this partition could wait for records of other partitions, while the
                 // application waits for this one.
@@ -362,7 +362,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
             }
             else
             {
-                FetchAgainAt(position.PausedUntil);
+                ScheduleRetry(position.PausedUntil);
             }
         }
 
@@ -377,7 +377,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
     /// <summary>A broker takes no request while an extra one is in flight. Pseudo brokers hold no request back, so they get no extra ones.</summary>
     private bool CanSendTo(int broker)
     {
-        if (broker is Group or Nobody)
+        if (broker is CoordinatorPseudoBroker or NoLeader)
         {
             return !_inFlight.ContainsKey((broker, IsExtra: false));
         }
@@ -385,11 +385,11 @@ internal sealed partial class Fetcher : IAsyncDisposable
         return !_inFlight.ContainsKey((broker, IsExtra: true));
     }
 
-    private static int BrokerOf(PartitionPosition position, ClusterView view, long now)
+    private static int SelectBroker(PartitionPosition position, ClusterView view, long now)
     {
         if (position.Stage == PositionStage.Committed)
         {
-            return Group;
+            return CoordinatorPseudoBroker;
         }
 
         var hasPreferredReplica = position.Follower >= 0 && position.FollowerUntil > now;
@@ -399,20 +399,20 @@ internal sealed partial class Fetcher : IAsyncDisposable
         }
 
         var topic = view.Topics.GetValueOrDefault(position.Partition.Topic);
-        return topic?.Find(position.Partition.Partition)?.Leader ?? Nobody;
+        return topic?.Find(position.Partition.Partition)?.Leader ?? NoLeader;
     }
 
-    private async Task FetchAsync(int broker, bool isExtra, List<PartitionPosition> positions)
+    private async Task FetchFromBrokerAsync(int broker, bool isExtra, List<PartitionPosition> positions)
     {
         var backoff = TimeSpan.Zero;
         try
         {
-            var needsMetadata = broker == Nobody;
-            if (broker == Group)
+            var needsMetadata = broker == NoLeader;
+            if (broker == CoordinatorPseudoBroker)
             {
                 needsMetadata = await _fetch.FindCommittedAsync(positions).ConfigureAwait(false);
             }
-            else if (broker != Nobody)
+            else if (broker != NoLeader)
             {
                 needsMetadata = await _fetch.RequestAsync(broker, isExtra, positions).ConfigureAwait(false);
             }
@@ -424,7 +424,7 @@ internal sealed partial class Fetcher : IAsyncDisposable
 
             if (needsMetadata)
             {
-                backoff = PauseOf(broker);
+                backoff = IncreaseBackoff(broker);
             }
         }
         catch (OperationCanceledException) when (_stopping.IsCancellationRequested)
@@ -433,9 +433,9 @@ internal sealed partial class Fetcher : IAsyncDisposable
         }
         catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException { IsRetriable: true })
         {
-            backoff = PauseOf(broker);
+            backoff = IncreaseBackoff(broker);
             Failed(_logger, broker, e.Message);
-            await RefreshQuietlyAsync().ConfigureAwait(false);
+            await TryRefreshMetadataAsync().ConfigureAwait(false);
         }
         catch (Exception e)
         {
@@ -443,27 +443,27 @@ internal sealed partial class Fetcher : IAsyncDisposable
             Fail(positions, e);
         }
 
-        OnResponse(broker, isExtra, positions, backoff);
+        CompleteRequest(broker, isExtra, positions, backoff);
     }
 
-    private TimeSpan PauseOf(int broker)
+    private TimeSpan IncreaseBackoff(int broker)
     {
         lock (_lock)
         {
-            var attempts = _attempts.GetValueOrDefault(broker) + 1;
-            _attempts[broker] = attempts;
-            return _cluster.Backoff.After(attempts);
+            var attempts = _failedAttemptsByBroker.GetValueOrDefault(broker) + 1;
+            _failedAttemptsByBroker[broker] = attempts;
+            return _cluster.Backoff.GetDelay(attempts);
         }
     }
 
-    private long After(TimeSpan pause) =>
+    private long GetTimestampAfter(TimeSpan pause) =>
         _cluster.Options.Time.GetTimestamp() + (long)(pause.TotalSeconds * _cluster.Options.Time.TimestampFrequency);
 
-    private void OnResponse(int broker, bool isExtra, List<PartitionPosition> positions, TimeSpan backoff)
+    private void CompleteRequest(int broker, bool isExtra, List<PartitionPosition> positions, TimeSpan backoff)
     {
         lock (_lock)
         {
-            long? retryAt = backoff > TimeSpan.Zero ? After(backoff) : null;
+            long? retryAt = backoff > TimeSpan.Zero ? GetTimestampAfter(backoff) : null;
             foreach (var position in positions)
             {
                 position.IsRequested = false;
@@ -480,28 +480,28 @@ internal sealed partial class Fetcher : IAsyncDisposable
 
             if (backoff == TimeSpan.Zero)
             {
-                _attempts.Remove(broker);
+                _failedAttemptsByBroker.Remove(broker);
             }
 
             _inFlight.Remove((broker, isExtra));
         }
 
         Changed.Notify();
-        _news();
-        Fetch();
+        _wakeReader();
+        SendFetches();
     }
 
     /// <summary>Schedules another fetch for the end of the earliest backoff.</summary>
-    private void FetchAgainAt(long timestamp)
+    private void ScheduleRetry(long timestamp)
     {
-        if (timestamp < _againAt)
+        if (timestamp < _nextRetryAt)
         {
-            _againAt = timestamp;
-            _ = FetchAgainAsync(timestamp);
+            _nextRetryAt = timestamp;
+            _ = RetryAtAsync(timestamp);
         }
     }
 
-    private async Task FetchAgainAsync(long timestamp)
+    private async Task RetryAtAsync(long timestamp)
     {
         var time = _cluster.Options.Time;
         // Add a millisecond: timers count whole milliseconds, and if this one fired too early, no further timer would be set.
@@ -514,16 +514,16 @@ internal sealed partial class Fetcher : IAsyncDisposable
         await Task.Delay(pause, time, CancellationToken.None).ConfigureAwait(false);
         lock (_lock)
         {
-            if (_againAt == timestamp)
+            if (_nextRetryAt == timestamp)
             {
-                _againAt = long.MaxValue;
+                _nextRetryAt = long.MaxValue;
             }
         }
 
-        Fetch();
+        SendFetches();
     }
 
-    private async Task RefreshQuietlyAsync()
+    private async Task TryRefreshMetadataAsync()
     {
         try
         {

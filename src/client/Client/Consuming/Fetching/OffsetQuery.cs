@@ -26,7 +26,7 @@ internal static class OffsetQuery
         {
             foreach (var topic in timestamps.Keys.Select(partition => partition.Topic).Distinct())
             {
-                var view = await cluster.TopicUnlessDeletedAsync(topic, cancellation).ConfigureAwait(false);
+                var view = await cluster.GetTopicUnlessDeletedAsync(topic, cancellation).ConfigureAwait(false);
                 if (view is null)
                 {
                     throw new ClientException(ErrorCode.UnknownTopicOrPartition, $"The topic '{topic}' is deleted.");
@@ -50,7 +50,7 @@ internal static class OffsetQuery
                     }
                     else
                     {
-                        responses = await RequestAsync(cluster, leader.Key, leader.ToDictionary(), readCommitted, cancellation).ConfigureAwait(false);
+                        responses = await QueryLeaderAsync(cluster, leader.Key, leader.ToDictionary(), readCommitted, cancellation).ConfigureAwait(false);
                     }
 
                     foreach (var (partition, response) in responses)
@@ -87,7 +87,7 @@ internal static class OffsetQuery
     }
 
     /// <summary>Asks one broker, once.</summary>
-    public static async Task<Dictionary<TopicPartition, QueriedOffset>> RequestAsync(
+    public static async Task<Dictionary<TopicPartition, QueriedOffset>> QueryLeaderAsync(
         ClusterLink cluster, int leader, IReadOnlyDictionary<TopicPartition, long> timestamps, bool readCommitted, CancellationToken cancellation)
     {
         var request = new ListOffsetsRequest
@@ -124,7 +124,7 @@ internal static class OffsetQuery
     /// <summary>Asks a leader for the end offset of the epoch in which each partition was last read (KIP-320).</summary>
     /// <param name="epochs">The epoch of the last record read, and the leader's epoch as this client knows it.</param>
     /// <returns>The end offset, -1 where the leader does not know the epoch.</returns>
-    public static async Task<Dictionary<TopicPartition, QueriedOffset>> QueryEndsAsync(
+    public static async Task<Dictionary<TopicPartition, QueriedOffset>> QueryEpochEndOffsetsAsync(
         ClusterLink cluster, int leader, IReadOnlyDictionary<TopicPartition, (int Last, int Current)> epochs, CancellationToken cancellation)
     {
         var request = new OffsetForLeaderEpochRequest

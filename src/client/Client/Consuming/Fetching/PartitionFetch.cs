@@ -31,9 +31,9 @@ internal sealed partial class PartitionFetch(
         {
             if (found is not null && found.Offsets.TryGetValue(position.Partition, out var offset))
             {
-                fetcher.Locked(() =>
+                fetcher.RunLocked(() =>
                 {
-                    position.Found(offset.Offset, offset.LeaderEpoch);
+                    position.SetOffset(offset.Offset, offset.LeaderEpoch);
                     position.CommittedOffset = found.Moved.Contains(position.Partition) ? -1 : offset.Offset;
                 });
             }
@@ -45,7 +45,7 @@ internal sealed partial class PartitionFetch(
             }
             else
             {
-                Reset(position, offset: null, endOffset: null, $"No offset is committed for {position.Partition}");
+                ResetOffset(position, offset: null, endOffset: null, $"No offset is committed for {position.Partition}");
             }
         }
 
@@ -56,14 +56,14 @@ internal sealed partial class PartitionFetch(
     /// <returns>Whether newer metadata is needed.</returns>
     public async Task<bool> RequestAsync(int broker, bool isExtra, List<PartitionPosition> positions)
     {
-        if (!AreTopicsTheSame(positions, cluster.View))
+        if (!ValidateTopicIds(positions, cluster.View))
         {
             return true;
         }
 
         var withoutOffset = positions.FindAll(position => position.Stage == PositionStage.Timestamp);
-        var needsMetadata = await FindOffsetsAsync(broker, withoutOffset).ConfigureAwait(false);
-        needsMetadata |= await CheckEpochsAsync(broker, positions).ConfigureAwait(false);
+        var needsMetadata = await LookUpOffsetsAsync(broker, withoutOffset).ConfigureAwait(false);
+        needsMetadata |= await ValidateLeaderEpochsAsync(broker, positions).ConfigureAwait(false);
         if (needsMetadata)
         {
             return true;
@@ -76,7 +76,7 @@ internal sealed partial class PartitionFetch(
             return false;
         }
 
-        return await FetchAsync(broker, isExtra, fetchable).ConfigureAwait(false);
+        return await FetchRecordsAsync(broker, isExtra, fetchable).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -84,7 +84,7 @@ internal sealed partial class PartitionFetch(
     /// such a partition is read from its beginning.
     /// </summary>
     /// <returns>False when a position cannot be used with this view.</returns>
-    private bool AreTopicsTheSame(List<PartitionPosition> positions, ClusterView view)
+    private bool ValidateTopicIds(List<PartitionPosition> positions, ClusterView view)
     {
         var areSame = true;
         foreach (var position in positions.Where(position => position.Stage == PositionStage.Known))
@@ -107,43 +107,43 @@ internal sealed partial class PartitionFetch(
             else
             {
                 areSame = false;
-                BeginNewTopic(position, id);
+                ResetForRecreatedTopic(position, id);
             }
         }
 
         return areSame;
     }
 
-    private void BeginNewTopic(PartitionPosition position, Guid id)
+    private void ResetForRecreatedTopic(PartitionPosition position, Guid id)
     {
         if (options.OffsetReset == OffsetReset.None)
         {
-            Reset(position, position.FetchOffset, null, $"The topic of {position.Partition} was deleted and made again");
+            ResetOffset(position, position.FetchOffset, null, $"The topic of {position.Partition} was deleted and made again");
             return;
         }
 
         MadeAgain(_logger, position.Partition);
-        var first = PartitionPosition.InPlaceOf(position, new CommittedOffset(0));
+        var first = PartitionPosition.CreateReplacement(position, new CommittedOffset(0));
         first.TopicId = id;
         first.FormerTopicId = position.TopicId;
         fetcher.Replace(position, first);
     }
 
     /// <returns>Whether newer metadata is needed.</returns>
-    private async Task<bool> FindOffsetsAsync(int broker, List<PartitionPosition> positions)
+    private async Task<bool> LookUpOffsetsAsync(int broker, List<PartitionPosition> positions)
     {
         var needsMetadata = false;
         var pending = positions.ToDictionary(position => position.Partition, position => position.Timestamp);
         while (pending.Count > 0)
         {
-            var found = await OffsetQuery.RequestAsync(cluster, broker, pending, options.ReadCommitted, stopping).ConfigureAwait(false);
+            var found = await OffsetQuery.QueryLeaderAsync(cluster, broker, pending, options.ReadCommitted, stopping).ConfigureAwait(false);
             pending = [];
             foreach (var position in positions.Where(position => found.ContainsKey(position.Partition)))
             {
                 var response = found[position.Partition];
                 if (response.Error != ErrorCode.None)
                 {
-                    needsMetadata |= Rejected(position, response.Error);
+                    needsMetadata |= HandlePartitionError(position, response.Error);
                 }
                 else if (response.Offset >= 0)
                 {
@@ -153,7 +153,7 @@ internal sealed partial class PartitionFetch(
                     }
 
                     // Do not use the reported epoch for truncation checks: it belongs to the record at the offset, not to the preceding record.
-                    fetcher.Locked(() => position.Found(response.Offset, -1));
+                    fetcher.RunLocked(() => position.SetOffset(response.Offset, -1));
                 }
                 else
                 {
@@ -171,7 +171,7 @@ internal sealed partial class PartitionFetch(
     /// offset, or will get different records there.
     /// </summary>
     /// <returns>Whether newer metadata is needed.</returns>
-    private async Task<bool> CheckEpochsAsync(int broker, List<PartitionPosition> positions)
+    private async Task<bool> ValidateLeaderEpochsAsync(int broker, List<PartitionPosition> positions)
     {
         var view = cluster.View;
         var epochsToValidate = new Dictionary<TopicPartition, (int Last, int Current)>();
@@ -194,17 +194,17 @@ internal sealed partial class PartitionFetch(
         }
 
         var needsMetadata = false;
-        var ends = await OffsetQuery.QueryEndsAsync(cluster, broker, epochsToValidate, stopping).ConfigureAwait(false);
+        var ends = await OffsetQuery.QueryEpochEndOffsetsAsync(cluster, broker, epochsToValidate, stopping).ConfigureAwait(false);
         foreach (var position in positions.Where(position => epochsToValidate.ContainsKey(position.Partition)))
         {
             var end = ends.GetValueOrDefault(position.Partition, new QueriedOffset(ErrorCode.UnknownTopicOrPartition, -1, -1, -1));
             if (end.Error != ErrorCode.None)
             {
-                needsMetadata |= Rejected(position, end.Error);
+                needsMetadata |= HandlePartitionError(position, end.Error);
             }
             else if (end.Offset < 0 || end.Offset < position.FetchOffset)
             {
-                Cut(position, end);
+                HandleLogTruncation(position, end);
             }
             else
             {
@@ -215,13 +215,13 @@ internal sealed partial class PartitionFetch(
         return needsMetadata;
     }
 
-    private void Cut(PartitionPosition position, QueriedOffset end)
+    private void HandleLogTruncation(PartitionPosition position, QueriedOffset end)
     {
         Truncated(_logger, position.Partition, position.FetchOffset, end.Offset);
         if (end.Offset < 0 || options.OffsetReset == OffsetReset.None)
         {
             long? endOffset = end.Offset < 0 ? null : end.Offset;
-            Reset(position, position.FetchOffset, endOffset,
+            ResetOffset(position, position.FetchOffset, endOffset,
                 $"The log of {position.Partition} was cut before offset {position.FetchOffset}");
             return;
         }
@@ -233,22 +233,22 @@ internal sealed partial class PartitionFetch(
             resumeAt = new CommittedOffset(position.ReturnedOffset, LeaderEpoch: position.ReturnedEpoch);
         }
 
-        fetcher.Replace(position, PartitionPosition.InPlaceOf(position, resumeAt));
+        fetcher.Replace(position, PartitionPosition.CreateReplacement(position, resumeAt));
     }
 
     /// <returns>Whether newer metadata is needed.</returns>
-    private async Task<bool> FetchAsync(int broker, bool isExtra, List<PartitionPosition> positions)
+    private async Task<bool> FetchRecordsAsync(int broker, bool isExtra, List<PartitionPosition> positions)
     {
         // The view may have changed while offsets were looked up.
         var view = cluster.View;
-        if (!AreTopicsTheSame(positions, view))
+        if (!ValidateTopicIds(positions, view))
         {
             return true;
         }
 
-        var session = isExtra ? FetchSession.None() : _sessions.GetOrAdd(broker, _ => new FetchSession());
+        var session = isExtra ? FetchSession.CreateSessionless() : _sessions.GetOrAdd(broker, _ => new FetchSession());
         var request = CreateFetchRequest(isExtra);
-        session.Fill(request, positions, view, options.MaxPartitionBytes);
+        session.FillRequest(request, positions, view, options.MaxPartitionBytes);
         if (fetcher.Memory is { } memory)
         {
             request.MaxBytes = memory.BeginFetch(broker, options.MaxBytes);
@@ -269,7 +269,7 @@ internal sealed partial class PartitionFetch(
         {
             session.Restart();
             // The broker may be an unreachable follower, so fall back to the leader.
-            fetcher.Locked(() => positions.ForEach(position => position.Follower = -1));
+            fetcher.RunLocked(() => positions.ForEach(position => position.Follower = -1));
             throw;
         }
         finally
@@ -282,10 +282,10 @@ internal sealed partial class PartitionFetch(
             session.OnResponse(response.Message.ErrorCode, response.Message.SessionId);
             if (response.Message.ErrorCode != ErrorCode.None)
             {
-                return IsNews(response.Message.ErrorCode, broker);
+                return HandleSessionError(response.Message.ErrorCode, broker);
             }
 
-            return Take(session, response, positions);
+            return HandleFetchResponse(session, response, positions);
         }
         finally
         {
@@ -314,14 +314,14 @@ internal sealed partial class PartitionFetch(
     /// <summary>
     /// Whether a fetch session error needs newer metadata. A session that the broker no longer knows is restarted at once, without it.
     /// </summary>
-    private static bool IsNews(ErrorCode code, int broker) => code switch
+    private static bool HandleSessionError(ErrorCode code, int broker) => code switch
     {
         ErrorCode.FetchSessionIdNotFound or ErrorCode.InvalidFetchSessionEpoch => false,
         ErrorCode.FetchSessionTopicIdError or ErrorCode.InconsistentTopicId => true,
         _ => throw new ClientException(code, $"Broker {broker} refuses the fetch: {code}."),
     };
 
-    private bool Take(FetchSession session, SharedResponse response, List<PartitionPosition> positions)
+    private bool HandleFetchResponse(FetchSession session, SharedResponse response, List<PartitionPosition> positions)
     {
         var needsMetadata = false;
         var requested = positions.ToDictionary(position => position.Partition);
@@ -329,7 +329,7 @@ internal sealed partial class PartitionFetch(
         var partialBatches = new List<(PartitionPosition Position, int Bytes)>();
         foreach (var topic in response.Message.Responses)
         {
-            var name = session.TopicOf(topic);
+            var name = session.GetTopicName(topic);
             foreach (var partition in topic.Partitions)
             {
                 if (name is null || !requested.TryGetValue(new TopicPartition(name, partition.PartitionIndex), out var position))
@@ -338,17 +338,17 @@ internal sealed partial class PartitionFetch(
                 }
 
                 session.SetEndOffset(position.Partition, GetVisibleEndOffset(partition));
-                needsMetadata |= TakeState(position, partition);
+                needsMetadata |= ApplyPartitionState(position, partition);
                 if (partition.ErrorCode != ErrorCode.None || partition.Records.IsEmpty)
                 {
                     continue;
                 }
 
-                if (TryTakeRecords(position, partition, response))
+                if (TryQueueRecords(position, partition, response))
                 {
                     hasProgress = true;
                 }
-                else if (IsCutBatch(partition.Records.Memory.Span))
+                else if (IsPartialBatch(partition.Records.Memory.Span))
                 {
                     partialBatches.Add((position, partition.Records.Length));
                 }
@@ -372,7 +372,7 @@ internal sealed partial class PartitionFetch(
 
         foreach (var position in positions.Where(position => position.EndOffset < 0))
         {
-            position.EndOffset = session.EndOf(position.Partition);
+            position.EndOffset = session.GetEndOffset(position.Partition);
         }
 
         return needsMetadata;
@@ -389,7 +389,7 @@ internal sealed partial class PartitionFetch(
         return options.ReadCommitted ? partition.LastStableOffset : partition.HighWatermark;
     }
 
-    private static bool IsCutBatch(ReadOnlySpan<byte> bytes)
+    private static bool IsPartialBatch(ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length < RecordBatchHeader.Size)
         {
@@ -404,7 +404,7 @@ internal sealed partial class PartitionFetch(
         $"the broker sent {bytes} bytes in which there is no whole batch of the current format."));
 
     /// <returns>Whether newer metadata may help.</returns>
-    private bool TakeState(PartitionPosition position, FetchResponse.PartitionData partition)
+    private bool ApplyPartitionState(PartitionPosition position, FetchResponse.PartitionData partition)
     {
         // Milena's broker says where a damaged range ends, so that an application can go on after it.
         if (partition.ErrorCode == ErrorCode.CorruptMessage && partition.SnapshotId.EndOffset > position.FetchOffset)
@@ -417,13 +417,13 @@ internal sealed partial class PartitionFetch(
 
         if (partition.ErrorCode != ErrorCode.None)
         {
-            return Rejected(position, partition.ErrorCode);
+            return HandlePartitionError(position, partition.ErrorCode);
         }
 
         position.EndOffset = GetVisibleEndOffset(partition);
         if (partition.PreferredReadReplica >= 0)
         {
-            fetcher.Locked(() =>
+            fetcher.RunLocked(() =>
             {
                 var time = cluster.Options.Time;
                 position.Follower = partition.PreferredReadReplica;
@@ -435,16 +435,16 @@ internal sealed partial class PartitionFetch(
     }
 
     /// <returns>False if the bytes hold no whole batch from the fetch offset on.</returns>
-    private bool TryTakeRecords(PartitionPosition position, FetchResponse.PartitionData partition, SharedResponse response)
+    private bool TryQueueRecords(PartitionPosition position, FetchResponse.PartitionData partition, SharedResponse response)
     {
         var batches = partition.Records.Memory;
-        var (next, epoch) = EndOf(batches.Span, position.FetchOffset);
+        var (next, epoch) = FindEndOfCompleteBatches(batches.Span, position.FetchOffset);
         if (next == position.FetchOffset)
         {
             return false;
         }
 
-        response.Keep();
+        response.AddReference();
         var aborted = options.ReadCommitted ? partition.AbortedTransactions : null;
         var fetched = new FetchedRecords(
             position, batches, position.FetchOffset, aborted, options.CheckCrcs, response.Release, fetcher.Memory);
@@ -457,17 +457,17 @@ internal sealed partial class PartitionFetch(
     }
 
     /// <returns>Whether newer metadata may help.</returns>
-    private bool Rejected(PartitionPosition position, ErrorCode code)
+    private bool HandlePartitionError(PartitionPosition position, ErrorCode code)
     {
         var wasFollower = position.Follower >= 0;
-        fetcher.Locked(() => position.Follower = -1);
+        fetcher.RunLocked(() => position.Follower = -1);
         switch (code)
         {
             case ErrorCode.OffsetOutOfRange when wasFollower:
                 // The follower may just be lagging, so ask the leader before resetting the offset.
                 return false;
             case ErrorCode.OffsetOutOfRange:
-                Reset(position, position.FetchOffset, null, $"{position.Partition} has no offset {position.FetchOffset}");
+                ResetOffset(position, position.FetchOffset, null, $"{position.Partition} has no offset {position.FetchOffset}");
                 return false;
             case ErrorCode.UnknownServerError:
             case not ErrorCode.CorruptMessage when Errors.IsRetriable(code):
@@ -479,13 +479,13 @@ internal sealed partial class PartitionFetch(
         }
     }
 
-    private void Reset(PartitionPosition position, long? offset, long? endOffset, string reason)
+    private void ResetOffset(PartitionPosition position, long? offset, long? endOffset, string reason)
     {
         var reset = options.OwnTopics.Contains(position.Partition.Topic) ? OffsetReset.Earliest : options.OffsetReset;
-        if (reset.TimestampAt(cluster.Options.Time.GetUtcNow()) is { } timestamp)
+        if (reset.GetLookupTimestamp(cluster.Options.Time.GetUtcNow()) is { } timestamp)
         {
             Resetting(_logger, reason, reset);
-            fetcher.Locked(() => position.Lose(timestamp));
+            fetcher.RunLocked(() => position.InvalidateOffset(timestamp));
         }
         else
         {
@@ -504,7 +504,7 @@ internal sealed partial class PartitionFetch(
     }
 
     /// <returns>The offset after the last whole batch, and the epoch of the leader that wrote it.</returns>
-    private static (long Offset, int Epoch) EndOf(ReadOnlySpan<byte> batches, long from)
+    private static (long Offset, int Epoch) FindEndOfCompleteBatches(ReadOnlySpan<byte> batches, long from)
     {
         var epoch = -1;
         while (RecordBatchHeader.TryRead(batches, out var header) == ErrorCode.None && header.SizeInBytes <= batches.Length)

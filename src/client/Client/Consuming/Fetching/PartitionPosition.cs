@@ -135,12 +135,12 @@ internal sealed class PartitionPosition
     public static PartitionPosition At(TopicPartition partition, CommittedOffset offset)
     {
         var position = new PartitionPosition(partition, PositionStage.Known);
-        position.Found(offset.Offset, offset.LeaderEpoch);
+        position.SetOffset(offset.Offset, offset.LeaderEpoch);
         return position;
     }
 
     /// <summary>Creates a replacement for a position. Records that were returned but not processed yet still count as unprocessed.</summary>
-    public static PartitionPosition InPlaceOf(PartitionPosition before, CommittedOffset offset)
+    public static PartitionPosition CreateReplacement(PartitionPosition before, CommittedOffset offset)
     {
         var position = At(before.Partition, offset);
         position.HasGiven = before.HasGiven;
@@ -155,7 +155,7 @@ internal sealed class PartitionPosition
         return position;
     }
 
-    public void Found(long offset, int epoch)
+    public void SetOffset(long offset, int epoch)
     {
         // Move the processed offset only if no returned record is unprocessed. An offset reset must not mark such records as processed.
         if (ProcessedOffset == ReturnedOffset)
@@ -173,14 +173,14 @@ internal sealed class PartitionPosition
     }
 
     /// <summary>Invalidates the offset, so that it is looked up by timestamp.</summary>
-    public void Lose(long timestamp)
+    public void InvalidateOffset(long timestamp)
     {
         Stage = PositionStage.Timestamp;
         Timestamp = timestamp;
         Follower = -1;
     }
 
-    public void Processed()
+    public void MarkProcessed()
     {
         ProcessedOffset = ReturnedOffset;
         ProcessedEpoch = ReturnedEpoch;

@@ -6,17 +6,17 @@ namespace Milena.Client;
 /// <summary>The memory of one response, which goes back to the pool when the last partition in it is read.</summary>
 internal sealed class SharedResponse(Answer<FetchResponse> response, FetchMemory? memory)
 {
-    private int _readers = 1;
+    private int _referenceCount = 1;
 
     public FetchResponse Message => response.Message;
 
     public long RecordBytes => Message.Responses.Sum(topic => topic.Partitions.Sum(partition => (long)partition.Records.Length));
 
-    public void Keep() => Interlocked.Increment(ref _readers);
+    public void AddReference() => Interlocked.Increment(ref _referenceCount);
 
     public void Release()
     {
-        if (Interlocked.Decrement(ref _readers) == 0)
+        if (Interlocked.Decrement(ref _referenceCount) == 0)
         {
             memory?.Release(RecordBytes);
             response.Dispose();

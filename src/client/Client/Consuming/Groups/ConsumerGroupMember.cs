@@ -20,18 +20,18 @@ internal sealed partial class ConsumerGroupMember(
     private const int StaticLeaveEpoch = -2;
 
     private readonly CancellationTokenSource _leaving = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
-    private readonly SemaphoreSlim _due = new(0);
-    private readonly string _id = Guid.NewGuid().ToString();
+    private readonly SemaphoreSlim _heartbeatSignal = new(0);
+    private readonly string _memberId = Guid.NewGuid().ToString();
     private readonly ILogger _logger = cluster.Options.Logs.CreateLogger("Milena.Client.Consumer");
     private volatile MemberGeneration _generation = MemberGeneration.None;
-    private volatile TaskCompletionSource<IReadOnlyCollection<TopicPartition>> _target = NewTarget();
+    private volatile TaskCompletionSource<IReadOnlyCollection<TopicPartition>> _targetAssignment = CreatePendingAssignment();
     private volatile IReadOnlyCollection<TopicPartition> _owned = [];
     private volatile IReadOnlyCollection<string> _topics = [];
     private volatile bool _mustJoin = true;
     private volatile bool _isLost;
 
     /// <summary>Whether the group may know this member. True from the first heartbeat on, even if its response has not arrived.</summary>
-    private volatile bool _mayBelong;
+    private volatile bool _mayBeRegistered;
     private Task _heartbeats = Task.CompletedTask;
 
     public MemberGeneration Place => _generation;
@@ -55,16 +55,16 @@ internal sealed partial class ConsumerGroupMember(
 
         if (_heartbeats.IsCompleted && !_isLost)
         {
-            _heartbeats = SupervisedLoop.Ends(Fail).RunAsync(SendHeartbeatsAsync, _leaving.Token);
+            _heartbeats = SupervisedLoop.Ends(HandleFatalError).RunAsync(SendHeartbeatsAsync, _leaving.Token);
         }
         else
         {
-            _due.Release();
+            _heartbeatSignal.Release();
         }
 
         try
         {
-            var target = _target.Task;
+            var target = _targetAssignment.Task;
             await Task.WhenAny(target, _heartbeats).WaitAsync(_leaving.Token).ConfigureAwait(false);
             if (!target.IsCompleted)
             {
@@ -81,9 +81,9 @@ internal sealed partial class ConsumerGroupMember(
         catch
         {
             _mustJoin = true;
-            if (_target.Task.IsFaulted)
+            if (_targetAssignment.Task.IsFaulted)
             {
-                _target = NewTarget();
+                _targetAssignment = CreatePendingAssignment();
             }
 
             throw;
@@ -98,7 +98,7 @@ internal sealed partial class ConsumerGroupMember(
     public void Applied(IReadOnlyCollection<TopicPartition> owned, bool hasGivenUp)
     {
         _owned = owned;
-        _due.Release();
+        _heartbeatSignal.Release();
     }
 
     public async Task LeaveAsync(CancellationToken cancellation)
@@ -109,7 +109,7 @@ internal sealed partial class ConsumerGroupMember(
         await SendLeaveAsync(epoch, cancellation).ConfigureAwait(false);
     }
 
-    private static TaskCompletionSource<IReadOnlyCollection<TopicPartition>> NewTarget() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private static TaskCompletionSource<IReadOnlyCollection<TopicPartition>> CreatePendingAssignment() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>
     /// Sends heartbeats with the changed fields until the member is removed or leaves. Permanent errors are thrown by <see cref="JoinAsync"/>.
@@ -143,16 +143,16 @@ internal sealed partial class ConsumerGroupMember(
                 }
 
                 var current = new SentState(_topics, _owned);
-                _mayBelong = true;
-                using var response = await coordinator.RequestAsync(ConnectionUse.Group, RequestOf(current, reported), stopping).ConfigureAwait(false);
+                _mayBeRegistered = true;
+                using var response = await coordinator.RequestAsync(ConnectionUse.Group, CreateHeartbeatRequest(current, reported), stopping).ConfigureAwait(false);
                 if (response.Message.ErrorCode is ErrorCode.FencedMemberEpoch or ErrorCode.UnknownMemberId)
                 {
                     MarkRemoved();
                     return;
                 }
 
-                Check(response.Message);
-                _generation = new MemberGeneration(response.Message.MemberId ?? _id, response.Message.MemberEpoch);
+                ThrowIfRejected(response.Message);
+                _generation = new MemberGeneration(response.Message.MemberId ?? _memberId, response.Message.MemberEpoch);
                 reported = current;
                 attempt = 0;
                 interval = TimeSpan.FromMilliseconds(response.Message.HeartbeatIntervalMs);
@@ -160,7 +160,7 @@ internal sealed partial class ConsumerGroupMember(
                     .SelectMany(topic => topic.Partitions, (topic, partition) => (topic.TopicId, partition)).ToHashSet();
                 // The coordinator repeats an assignment until this member has reported it.
                 var isNew = assigned is not null && accepted?.SetEquals(assigned) != true;
-                if (isNew && await TryAcceptAsync(response.Message.Assignment!, stopping).ConfigureAwait(false))
+                if (isNew && await TryAcceptAssignmentAsync(response.Message.Assignment!, stopping).ConfigureAwait(false))
                 {
                     accepted = assigned;
                 }
@@ -174,18 +174,18 @@ internal sealed partial class ConsumerGroupMember(
             catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException { IsRetriable: true })
             {
                 // The coordinator may or may not have received the heartbeat, so send all fields again.
-                coordinator.Forget();
+                coordinator.MarkUnknown();
                 Retried(_logger, coordinator.Group, e.Message);
                 attempt++;
-                interval = cluster.Backoff.After(attempt);
+                interval = cluster.Backoff.GetDelay(attempt);
                 reported = default;
             }
 
-            await ((Task)_due.WaitAsync(interval, stopping)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)_heartbeatSignal.WaitAsync(interval, stopping)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
-    private void Fail(Exception error)
+    private void HandleFatalError(Exception error)
     {
         MarkRemoved();
         if (error is NotSupportedException)
@@ -194,18 +194,18 @@ internal sealed partial class ConsumerGroupMember(
             error = new NotSupportedException($"This cluster does not serve groups of the newer protocol (KIP-848). {advice}", error);
         }
 
-        _target.TrySetException(error);
+        _targetAssignment.TrySetException(error);
     }
 
     private readonly record struct SentState(IReadOnlyCollection<string>? Topics, IReadOnlyCollection<TopicPartition>? Owned);
 
-    private ConsumerGroupHeartbeatRequest RequestOf(SentState current, SentState reported)
+    private ConsumerGroupHeartbeatRequest CreateHeartbeatRequest(SentState current, SentState reported)
     {
         var epoch = _generation.Generation < 0 ? JoinEpoch : _generation.Generation;
         var request = new ConsumerGroupHeartbeatRequest
         {
             GroupId = coordinator.Group,
-            MemberId = _id,
+            MemberId = _memberId,
             MemberEpoch = epoch,
             InstanceId = options.InstanceId,
 
@@ -244,13 +244,13 @@ internal sealed partial class ConsumerGroupMember(
     };
 
     /// <returns>False when the coordinator knows a topic that this client does not know yet.</returns>
-    private async Task<bool> TryAcceptAsync(ConsumerGroupHeartbeatResponse.AssignmentStruct assignment, CancellationToken stopping)
+    private async Task<bool> TryAcceptAssignmentAsync(ConsumerGroupHeartbeatResponse.AssignmentStruct assignment, CancellationToken stopping)
     {
-        var names = TopicNamesById();
+        var names = GetTopicNamesById();
         if (assignment.TopicPartitions.Exists(topic => !names.ContainsKey(topic.TopicId)))
         {
             await cluster.RefreshAsync(stopping).ConfigureAwait(false);
-            names = TopicNamesById();
+            names = GetTopicNamesById();
             if (assignment.TopicPartitions.Exists(topic => !names.ContainsKey(topic.TopicId)))
             {
                 return false;
@@ -260,11 +260,11 @@ internal sealed partial class ConsumerGroupMember(
         var target = assignment.TopicPartitions.SelectMany(
             topic => topic.Partitions.Select(partition => new TopicPartition(names[topic.TopicId], partition))).ToList();
         Assigned(_logger, coordinator.Group, _generation.Generation, string.Join(", ", target));
-        if (!_target.TrySetResult(target))
+        if (!_targetAssignment.TrySetResult(target))
         {
-            var next = NewTarget();
+            var next = CreatePendingAssignment();
             next.SetResult(target);
-            _target = next;
+            _targetAssignment = next;
             _mustJoin = true;
         }
 
@@ -272,10 +272,10 @@ internal sealed partial class ConsumerGroupMember(
         return true;
     }
 
-    private Dictionary<Guid, string> TopicNamesById() =>
+    private Dictionary<Guid, string> GetTopicNamesById() =>
         cluster.View.Topics.Values.Where(topic => topic.Id != Guid.Empty).ToDictionary(topic => topic.Id, topic => topic.Name);
 
-    private void Check(ConsumerGroupHeartbeatResponse response)
+    private void ThrowIfRejected(ConsumerGroupHeartbeatResponse response)
     {
         if (response.ErrorCode != ErrorCode.None)
         {
@@ -288,15 +288,15 @@ internal sealed partial class ConsumerGroupMember(
     private void MarkRemoved()
     {
         _generation = MemberGeneration.None;
-        _mayBelong = false;
+        _mayBeRegistered = false;
         DropAssignment();
     }
 
     private void DropAssignment()
     {
-        if (_target.Task.IsCompletedSuccessfully)
+        if (_targetAssignment.Task.IsCompletedSuccessfully)
         {
-            _target = NewTarget();
+            _targetAssignment = CreatePendingAssignment();
         }
 
         _isLost = true;
@@ -307,7 +307,7 @@ internal sealed partial class ConsumerGroupMember(
     private async Task SendLeaveAsync(int epoch, CancellationToken cancellation)
     {
         var hasNotReachedCoordinator = _generation == MemberGeneration.None && !coordinator.IsFound;
-        if (!_mayBelong || hasNotReachedCoordinator)
+        if (!_mayBeRegistered || hasNotReachedCoordinator)
         {
             return;
         }
@@ -319,13 +319,13 @@ internal sealed partial class ConsumerGroupMember(
         }
 
         _generation = MemberGeneration.None;
-        _mayBelong = false;
+        _mayBeRegistered = false;
         try
         {
             var request = new ConsumerGroupHeartbeatRequest
             {
                 GroupId = coordinator.Group,
-                MemberId = _id,
+                MemberId = _memberId,
                 MemberEpoch = epoch,
                 InstanceId = options.InstanceId
             };

@@ -7,12 +7,12 @@ namespace Milena.Client;
 /// <summary>Finds the coordinator of a group or transactional id, and sends requests to it. The coordinator may change at any time.</summary>
 internal sealed partial class CoordinatorConnection(ClusterLink cluster, string group, int lane, CoordinatorKind kind = CoordinatorKind.Group)
 {
-    private const int Unknown = -1;
+    private const int UnknownBroker = -1;
 
     /// <summary>Lookups that fail in a row before a warning. An election, or the creation of the coordinators' topic, takes fewer.</summary>
-    private const int QuietLookups = 30;
+    private const int FailedLookupsBeforeWarning = 30;
 
-    private volatile int _broker = Unknown;
+    private volatile int _coordinatorId = UnknownBroker;
     private int _failedLookups;
 
     /// <summary>
@@ -23,12 +23,12 @@ internal sealed partial class CoordinatorConnection(ClusterLink cluster, string 
     public string Group => group;
 
     /// <summary>Whether the coordinator was found, so that it may have received a request.</summary>
-    public bool IsFound => _broker != Unknown;
+    public bool IsFound => _coordinatorId != UnknownBroker;
 
     private string Subject => kind == CoordinatorKind.Group ? $"the group '{group}'" : $"the transactional id '{group}'";
 
     /// <summary>Makes the next request look up the coordinator again.</summary>
-    public void Forget() => _broker = Unknown;
+    public void MarkUnknown() => _coordinatorId = UnknownBroker;
 
     /// <summary>Sends a request to the coordinator, without retries.</summary>
     /// <exception cref="ClientException">No broker reports a coordinator for the group.</exception>
@@ -43,7 +43,7 @@ internal sealed partial class CoordinatorConnection(ClusterLink cluster, string 
 
     /// <summary>The newest version of an API that the coordinator and this client know.</summary>
     /// <exception cref="NotSupportedException">They have none in common.</exception>
-    public async Task<short> VersionOfAsync(ApiKey key, CancellationToken cancellation)
+    public async Task<short> GetApiVersionAsync(ApiKey key, CancellationToken cancellation)
     {
         var broker = await LocateAsync(cancellation).ConfigureAwait(false);
         var connection = await cluster.ConnectAsync(broker, ConnectionUse.Group, cancellation, lane).ConfigureAwait(false);
@@ -72,13 +72,13 @@ internal sealed partial class CoordinatorConnection(ClusterLink cluster, string 
             }
 
             cancellation.ThrowIfCancellationRequested();
-            var broker = _broker;
-            if (broker == Unknown)
+            var broker = _coordinatorId;
+            if (broker == UnknownBroker)
             {
                 continue;
             }
 
-            var found = await TryFindAsync(cancellation).ConfigureAwait(false);
+            var found = await TryFindCoordinatorAsync(cancellation).ConfigureAwait(false);
             if (found is not null && found != broker)
             {
                 await requestCancellation.CancelAsync().ConfigureAwait(false);
@@ -104,7 +104,7 @@ internal sealed partial class CoordinatorConnection(ClusterLink cluster, string 
                 || e is ClientException { IsRetriable: true } or ClientException { Code: ErrorCode.StaleMemberEpoch })
             {
                 // A stale member epoch is retried too, because the next heartbeat updates it.
-                Forget();
+                MarkUnknown();
                 if (cluster.Options.Time.GetElapsedTime(start) >= cluster.Options.CallTimeout)
                 {
                     throw e as ClientException
@@ -119,22 +119,22 @@ internal sealed partial class CoordinatorConnection(ClusterLink cluster, string 
     /// <summary>The id of the broker that coordinates.</summary>
     public async Task<int> LocateAsync(CancellationToken cancellation)
     {
-        var known = _broker;
-        if (known != Unknown)
+        var known = _coordinatorId;
+        if (known != UnknownBroker)
         {
             return known;
         }
 
-        var found = await FindAsync(cancellation).ConfigureAwait(false);
-        _broker = found;
+        var found = await FindCoordinatorAsync(cancellation).ConfigureAwait(false);
+        _coordinatorId = found;
         return found;
     }
 
-    private async Task<int?> TryFindAsync(CancellationToken cancellation)
+    private async Task<int?> TryFindCoordinatorAsync(CancellationToken cancellation)
     {
         try
         {
-            return await FindAsync(cancellation).ConfigureAwait(false);
+            return await FindCoordinatorAsync(cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException { IsRetriable: true })
         {
@@ -142,7 +142,7 @@ internal sealed partial class CoordinatorConnection(ClusterLink cluster, string 
         }
     }
 
-    private async Task<int> FindAsync(CancellationToken cancellation)
+    private async Task<int> FindCoordinatorAsync(CancellationToken cancellation)
     {
         var request = new FindCoordinatorRequest { KeyType = (sbyte)kind, CoordinatorKeys = [group] };
         using var response = await cluster.QueryAnyAsync<FindCoordinatorResponse>(ApiKey.FindCoordinator, request, cancellation)
@@ -152,7 +152,7 @@ internal sealed partial class CoordinatorConnection(ClusterLink cluster, string 
         {
             Volatile.Write(ref _failedLookups, 0);
         }
-        else if (Interlocked.Increment(ref _failedLookups) == QuietLookups)
+        else if (Interlocked.Increment(ref _failedLookups) == FailedLookupsBeforeWarning)
         {
             var topic = kind == CoordinatorKind.Group ? "offsets.topic" : "transaction.state.log";
             NoCoordinator(cluster.Options.Logs.CreateLogger("Milena.Client"), Subject, $"{topic}.replication.factor");

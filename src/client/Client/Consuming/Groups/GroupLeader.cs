@@ -8,46 +8,46 @@ namespace Milena.Client;
 internal sealed partial class GroupLeader(ClusterLink cluster, ConsumerOptions options)
 {
     private readonly ILogger _logger = cluster.Options.Logs.CreateLogger("Milena.Client.Consumer");
-    private volatile Dictionary<string, int>? _shared;
+    private volatile Dictionary<string, int>? _assignedPartitionCounts;
 
     /// <summary>Whether a topic's partition count has changed since the last assignment. False if this member is not the leader.</summary>
-    public bool NeedsReassignment => _shared is { } counts && counts.Any(HasPartitionCountChanged);
+    public bool NeedsReassignment => _assignedPartitionCounts is { } counts && counts.Any(HasPartitionCountChanged);
 
     /// <summary>Call it when another member is the leader.</summary>
-    public void Resign() => _shared = null;
+    public void Resign() => _assignedPartitionCounts = null;
 
     /// <returns>The encoded assignment of each member.</returns>
     public async Task<List<SyncGroupRequest.SyncGroupRequestAssignment>> AssignAsync(JoinGroupResponse joined, CancellationToken cancellation)
     {
-        var members = joined.Members.Select(SubscriptionOf).ToList();
+        var members = joined.Members.Select(ReadSubscriptionOrEmpty).ToList();
         var names = members.SelectMany(member => member.Topics).Distinct().ToList();
-        cluster.Use(names);
+        cluster.TrackTopics(names);
         if (cluster.IsStale || names.Exists(name => !cluster.View.Topics.ContainsKey(name)))
         {
             await cluster.RefreshAsync(cancellation).ConfigureAwait(false);
         }
 
         var view = cluster.View;
-        var topics = names.Where(view.Topics.ContainsKey).ToDictionary(name => name, name => TopicOf(view.Topics[name], view));
+        var topics = names.Where(view.Topics.ContainsKey).ToDictionary(name => name, name => ToAssignableTopic(view.Topics[name], view));
         var assignor = options.Assignors.FirstOrDefault(assignor => assignor.Name == joined.ProtocolName)
             ?? throw new NotSupportedException($"The group has chosen the assignor '{joined.ProtocolName}', which this client did not offer.");
         await assignor.PrepareAsync(topics).ConfigureAwait(false);
         var assignments = assignor.Assign(members, topics);
-        _shared = names.ToDictionary(name => name, name => view.Topics.GetValueOrDefault(name)?.Partitions.Length ?? 0);
+        _assignedPartitionCounts = names.ToDictionary(name => name, name => view.Topics.GetValueOrDefault(name)?.Partitions.Length ?? 0);
         Shared(_logger, assignor.Name, topics.Values.Sum(topic => topic.Partitions), members.Count);
         return [.. assignments.Select(
-            assignment => new SyncGroupRequest.SyncGroupRequestAssignment { MemberId = assignment.Key, Assignment = GroupMessages.Assignment(assignment.Value) })];
+            assignment => new SyncGroupRequest.SyncGroupRequestAssignment { MemberId = assignment.Key, Assignment = GroupMessages.EncodeAssignment(assignment.Value) })];
     }
 
     /// <summary>
     /// A member with an unreadable subscription gets no partitions. If the leader failed instead, the whole group would rebalance
     /// forever and read nothing.
     /// </summary>
-    private MemberSubscription SubscriptionOf(JoinGroupResponse.JoinGroupResponseMember member)
+    private MemberSubscription ReadSubscriptionOrEmpty(JoinGroupResponse.JoinGroupResponseMember member)
     {
         try
         {
-            return GroupMessages.SubscriptionOf(member.MemberId, member.GroupInstanceId, member.Metadata);
+            return GroupMessages.DecodeSubscription(member.MemberId, member.GroupInstanceId, member.Metadata);
         }
         catch (InvalidDataException e)
         {
@@ -57,10 +57,10 @@ internal sealed partial class GroupLeader(ClusterLink cluster, ConsumerOptions o
     }
 
     private bool HasPartitionCountChanged(KeyValuePair<string, int> assigned) =>
-        CountOf(assigned.Key) is { } count && count != assigned.Value;
+        GetPartitionCount(assigned.Key) is { } count && count != assigned.Value;
 
     /// <returns>0 if the topic does not exist; null if its metadata is unavailable.</returns>
-    private int? CountOf(string topic)
+    private int? GetPartitionCount(string topic)
     {
         if (cluster.View.Topics.TryGetValue(topic, out var found))
         {
@@ -71,7 +71,7 @@ internal sealed partial class GroupLeader(ClusterLink cluster, ConsumerOptions o
         return isMissing ? 0 : null;
     }
 
-    private static AssignableTopic TopicOf(TopicView topic, ClusterView view) => new(topic.Partitions.Length)
+    private static AssignableTopic ToAssignableTopic(TopicView topic, ClusterView view) => new(topic.Partitions.Length)
     {
         Racks = [.. topic.Partitions.Select(partition => GetReplicaRacks(partition, view))],
     };

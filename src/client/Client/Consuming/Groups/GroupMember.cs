@@ -37,7 +37,7 @@ internal sealed partial class GroupMember(
     ClusterLink cluster, CoordinatorConnection coordinator, ConsumerOptions options, PollTracker polls, Action notifyReader)
     : IGroupMember
 {
-    private static readonly TimeSpan MaxHeartbeat = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MaxHeartbeatTimeout = TimeSpan.FromSeconds(10);
 
     private readonly CancellationTokenSource _leaving = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
     private readonly ILogger _logger = cluster.Options.Logs.CreateLogger("Milena.Client.Consumer");
@@ -45,11 +45,11 @@ internal sealed partial class GroupMember(
     private volatile MemberGeneration _generation = MemberGeneration.None;
     private volatile bool _mustJoin = true;
     private volatile bool _isLost;
-    private volatile ClientException? _fenced;
+    private volatile ClientException? _fencingError;
     private CancellationTokenSource? _heartbeatStop;
     private Task _heartbeats = Task.CompletedTask;
     private Task _joining = Task.CompletedTask;
-    private (IReadOnlyCollection<TopicPartition> Partitions, int Generation)? _assigned;
+    private (IReadOnlyCollection<TopicPartition> Partitions, int Generation)? _lastAssignment;
 
     public MemberGeneration Place => _generation;
 
@@ -104,7 +104,7 @@ internal sealed partial class GroupMember(
         {
             for (var attempt = 1; ; attempt++)
             {
-                if (_fenced is { } fenced)
+                if (_fencingError is { } fenced)
                 {
                     throw fenced;
                 }
@@ -113,10 +113,10 @@ internal sealed partial class GroupMember(
                 {
                     if (await TryJoinAsync(topics, owned).ConfigureAwait(false) is { } partitions)
                     {
-                        _assigned = (partitions, _generation.Generation);
+                        _lastAssignment = (partitions, _generation.Generation);
                         Joined(_logger, coordinator.Group, _generation.Generation, string.Join(", ", partitions));
                         _heartbeatStop = CancellationTokenSource.CreateLinkedTokenSource(_leaving.Token);
-                        _heartbeats = HeartbeatLoopAsync(_generation, _heartbeatStop.Token);
+                        _heartbeats = RunHeartbeatLoopAsync(_generation, _heartbeatStop.Token);
                         return partitions;
                     }
 
@@ -129,7 +129,7 @@ internal sealed partial class GroupMember(
                 }
                 catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException { IsRetriable: true })
                 {
-                    coordinator.Forget();
+                    coordinator.MarkUnknown();
                     Retried(_logger, coordinator.Group, e.Message);
                     await cluster.Backoff.WaitAsync(attempt, _leaving.Token).ConfigureAwait(false);
                 }
@@ -168,7 +168,7 @@ internal sealed partial class GroupMember(
     {
         var request = CreateJoinRequest(topics, owned);
         using var joined = await SendJoinAsync(request).ConfigureAwait(false);
-        if (!Accept(joined.Message.ErrorCode, joined.Message.MemberId))
+        if (!HandleRebalanceResult(joined.Message.ErrorCode, joined.Message.MemberId))
         {
             return null;
         }
@@ -196,13 +196,13 @@ internal sealed partial class GroupMember(
             ProtocolName = joined.Message.ProtocolName,
             Assignments = joined.Message.SkipAssignment ? [] : assignments,
         };
-        using var synced = await RequestAsync(sync, _leaving.Token).ConfigureAwait(false);
-        if (!Accept(synced.Message.ErrorCode, _generation.MemberId))
+        using var synced = await SendRebalanceRequestAsync(sync, _leaving.Token).ConfigureAwait(false);
+        if (!HandleRebalanceResult(synced.Message.ErrorCode, _generation.MemberId))
         {
             return null;
         }
 
-        return GroupMessages.PartitionsOf(synced.Message.Assignment);
+        return GroupMessages.DecodeAssignment(synced.Message.Assignment);
     }
 
     private JoinGroupRequest CreateJoinRequest(IReadOnlyCollection<string> topics, IReadOnlyCollection<TopicPartition> owned)
@@ -211,8 +211,8 @@ internal sealed partial class GroupMember(
         var protocols = new List<JoinGroupRequest.JoinGroupRequestProtocol>();
         foreach (var assignor in options.Assignors)
         {
-            var userData = assignor.UserData(_assigned?.Partitions, _assigned?.Generation ?? -1);
-            var subscription = GroupMessages.Subscription(topics, userData, owned, generation, options.Rack);
+            var userData = assignor.UserData(_lastAssignment?.Partitions, _lastAssignment?.Generation ?? -1);
+            var subscription = GroupMessages.EncodeSubscription(topics, userData, owned, generation, options.Rack);
             protocols.Add(new() { Name = assignor.Name, Metadata = subscription });
         }
 
@@ -232,22 +232,22 @@ internal sealed partial class GroupMember(
     {
         if (request.MemberId.Length == 0 && options.InstanceId is null)
         {
-            return RequestNameAsync(request);
+            return JoinWithoutMemberIdAsync(request);
         }
 
-        return RequestAsync(request, _leaving.Token);
+        return SendRebalanceRequestAsync(request, _leaving.Token);
     }
 
     /// <summary>
     /// Joins without a member id. The group issues an id and then waits for that member, so a consumer that closes meanwhile still needs
     /// the response to leave.
     /// </summary>
-    private async Task<Wire.Answer<JoinGroupResponse>> RequestNameAsync(JoinGroupRequest request)
+    private async Task<Wire.Answer<JoinGroupResponse>> JoinWithoutMemberIdAsync(JoinGroupRequest request)
     {
         _leaving.Token.ThrowIfCancellationRequested();
         using var timeout = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
         await using var leaving = _leaving.Token.Register(StartTimeout).ConfigureAwait(false);
-        return await RequestAsync(request, timeout.Token).ConfigureAwait(false);
+        return await SendRebalanceRequestAsync(request, timeout.Token).ConfigureAwait(false);
 
         void StartTimeout()
         {
@@ -256,13 +256,13 @@ internal sealed partial class GroupMember(
         }
     }
 
-    private Task<Wire.Answer<T>> RequestAsync<T>(IRequestMessage<T> request, CancellationToken cancellation)
+    private Task<Wire.Answer<T>> SendRebalanceRequestAsync<T>(IRequestMessage<T> request, CancellationToken cancellation)
         where T : IResponseMessage =>
         coordinator.RequestLongPollAsync(request, options.MaxPollInterval + cluster.Options.RequestTimeout, options.HeartbeatInterval, cancellation);
 
     /// <returns>False when the member has to join again at once.</returns>
     /// <exception cref="ClientException">It cannot join.</exception>
-    private bool Accept(ErrorCode code, string memberId)
+    private bool HandleRebalanceResult(ErrorCode code, string memberId)
     {
         switch (code)
         {
@@ -277,14 +277,14 @@ internal sealed partial class GroupMember(
                 _generation = MemberGeneration.None;
                 return false;
             case ErrorCode.FencedInstanceId:
-                Fence();
+                MarkFenced();
                 return false;
             default:
                 throw new ClientException(code, $"The group '{coordinator.Group}' refuses this member: {code}.");
         }
     }
 
-    private Task HeartbeatLoopAsync(MemberGeneration member, CancellationToken stopping)
+    private Task RunHeartbeatLoopAsync(MemberGeneration member, CancellationToken stopping)
     {
         var reads = polls.Reads;
         var readAt = cluster.Options.Time.GetTimestamp();
@@ -296,7 +296,7 @@ internal sealed partial class GroupMember(
         void OnHeartbeatFailed(Exception error, TimeSpan _)
         {
             pause = TimeSpan.Zero;
-            coordinator.Forget();
+            coordinator.MarkUnknown();
             Retried(_logger, coordinator.Group, error.Message);
         }
 
@@ -314,7 +314,7 @@ internal sealed partial class GroupMember(
                 {
                     TooSlow(_logger, coordinator.Group, options.MaxWork);
                     await SendLeaveAsync("The application works for longer than max.poll.interval.ms.", stopping).ConfigureAwait(false);
-                    Lose();
+                    MarkRemoved();
                     return;
                 }
 
@@ -325,11 +325,11 @@ internal sealed partial class GroupMember(
                     MemberId = member.MemberId,
                     GroupInstanceId = options.InstanceId
                 };
-                var timeout = Min(cluster.Options.RequestTimeout, MaxHeartbeat);
+                var timeout = Min(cluster.Options.RequestTimeout, MaxHeartbeatTimeout);
                 using var response = await coordinator.RequestAsync(ConnectionUse.Group, request, stopping, timeout).ConfigureAwait(false);
-                if (!IsAlive(response.Message.ErrorCode))
+                if (!HandleHeartbeatResult(response.Message.ErrorCode))
                 {
-                    Lose();
+                    MarkRemoved();
                     return;
                 }
 
@@ -341,7 +341,7 @@ internal sealed partial class GroupMember(
     private static TimeSpan Min(TimeSpan left, TimeSpan right) => left < right ? left : right;
 
     /// <returns>Whether the member still belongs to the group.</returns>
-    private bool IsAlive(ErrorCode code)
+    private bool HandleHeartbeatResult(ErrorCode code)
     {
         switch (code)
         {
@@ -355,7 +355,7 @@ internal sealed partial class GroupMember(
             case ErrorCode.UnknownMemberId or ErrorCode.IllegalGeneration:
                 return false;
             case ErrorCode.FencedInstanceId:
-                Fence();
+                MarkFenced();
                 return false;
             default:
                 throw new ClientException(code, $"The coordinator responds with {code} to a heartbeat.");
@@ -363,7 +363,7 @@ internal sealed partial class GroupMember(
     }
 
     /// <summary>Marks the member as removed from the group. Other members may already read its partitions.</summary>
-    private void Lose()
+    private void MarkRemoved()
     {
         _generation = MemberGeneration.None;
         _isLost = true;
@@ -371,7 +371,7 @@ internal sealed partial class GroupMember(
         notifyReader();
     }
 
-    private void Fence() => _fenced = new ClientException(
+    private void MarkFenced() => _fencingError = new ClientException(
         ErrorCode.FencedInstanceId,
         $"Another consumer has taken the place of '{options.InstanceId}' in the group '{coordinator.Group}'. Two that live at once need two names.");
 

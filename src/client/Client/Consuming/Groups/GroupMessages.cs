@@ -15,9 +15,9 @@ internal static class GroupMessages
     private const short Version = 3;
 
     /// <param name="owned">The partitions that the member still owns.</param>
-    public static byte[] Subscription(
+    public static byte[] EncodeSubscription(
         IEnumerable<string> topics, byte[]? userData, IEnumerable<TopicPartition> owned, int generation, string? rack) =>
-        Encode(new ConsumerProtocolSubscription
+        EncodeWithVersion(new ConsumerProtocolSubscription
         {
             Topics = [.. topics.Order(StringComparer.Ordinal)],
             UserData = userData,
@@ -35,10 +35,10 @@ internal static class GroupMessages
         });
 
     /// <exception cref="InvalidDataException">The subscription is malformed.</exception>
-    public static MemberSubscription SubscriptionOf(string memberId, string? instanceId, ReadOnlyMemory<byte> subscription)
+    public static MemberSubscription DecodeSubscription(string memberId, string? instanceId, ReadOnlyMemory<byte> subscription)
     {
         // Some libraries claim a newer version and leave its fields out. Version 0 is a prefix of all others.
-        if (!TryRead(subscription, VersionOf(subscription), out var decoded) && !TryRead(subscription, 0, out decoded))
+        if (!TryReadSubscription(subscription, ReadVersion(subscription), out var decoded) && !TryReadSubscription(subscription, 0, out decoded))
         {
             throw new InvalidDataException("A member's subscription cannot be read.");
         }
@@ -56,7 +56,7 @@ internal static class GroupMessages
         };
     }
 
-    public static byte[] Assignment(IEnumerable<TopicPartition> partitions) => Encode(new ConsumerProtocolAssignment
+    public static byte[] EncodeAssignment(IEnumerable<TopicPartition> partitions) => EncodeWithVersion(new ConsumerProtocolAssignment
     {
         AssignedPartitions =
         [
@@ -70,14 +70,14 @@ internal static class GroupMessages
     });
 
     /// <exception cref="InvalidDataException">The assignment is malformed.</exception>
-    public static List<TopicPartition> PartitionsOf(ReadOnlyMemory<byte> assignment)
+    public static List<TopicPartition> DecodeAssignment(ReadOnlyMemory<byte> assignment)
     {
         if (assignment.IsEmpty)
         {
             return [];
         }
 
-        var version = VersionOf(assignment);
+        var version = ReadVersion(assignment);
         var reader = new ProtocolReader(assignment[sizeof(short)..]);
         if (!ConsumerProtocolAssignment.TryRead(ref reader, Math.Min(version, Version), out var decoded))
         {
@@ -87,13 +87,13 @@ internal static class GroupMessages
         return [.. decoded.AssignedPartitions.SelectMany(topic => topic.Partitions.Select(partition => new TopicPartition(topic.Topic, partition)))];
     }
 
-    private static bool TryRead(ReadOnlyMemory<byte> subscription, short version, [NotNullWhen(true)] out ConsumerProtocolSubscription? decoded)
+    private static bool TryReadSubscription(ReadOnlyMemory<byte> subscription, short version, [NotNullWhen(true)] out ConsumerProtocolSubscription? decoded)
     {
         var reader = new ProtocolReader(subscription[sizeof(short)..]);
         return ConsumerProtocolSubscription.TryRead(ref reader, Math.Min(version, Version), out decoded);
     }
 
-    private static short VersionOf(ReadOnlyMemory<byte> bytes)
+    private static short ReadVersion(ReadOnlyMemory<byte> bytes)
     {
         if (bytes.Length < sizeof(short))
         {
@@ -103,5 +103,5 @@ internal static class GroupMessages
         return BinaryPrimitives.ReadInt16BigEndian(bytes.Span);
     }
 
-    private static byte[] Encode(IMessage message) => MessageBuffer.Encode(message, Version, prefix: Version);
+    private static byte[] EncodeWithVersion(IMessage message) => MessageBuffer.Encode(message, Version, prefix: Version);
 }

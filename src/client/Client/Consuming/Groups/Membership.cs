@@ -44,7 +44,7 @@ internal sealed class Membership(ClusterLink cluster, CoordinatorConnection? coo
     /// <exception cref="CommitFailedException">
     /// The member was removed from the group. An empty group would still accept its offsets, although later members may have committed higher ones.
     /// </exception>
-    public MemberGeneration PlaceForCommit() => Member?.Place switch
+    public MemberGeneration GetGenerationForCommit() => Member?.Place switch
     {
         null => MemberGeneration.None,
         { Generation: >= 0 } place => place,
@@ -53,7 +53,7 @@ internal sealed class Membership(ClusterLink cluster, CoordinatorConnection? coo
     };
 
     /// <summary>Creates the member, if the consumer has a group and no member yet.</summary>
-    public void Begin()
+    public void EnsureMember()
     {
         if (coordinator is null || Member is not null)
         {
@@ -78,7 +78,7 @@ internal sealed class Membership(ClusterLink cluster, CoordinatorConnection? coo
     }
 
     /// <inheritdoc cref="IGroupMember.JoinAsync" path="/param"/>
-    /// <returns>Completes when <see cref="TakeEndedJoin"/> has the result.</returns>
+    /// <returns>Completes when <see cref="TakeCompletedJoin"/> has the result.</returns>
     public Task StartJoin(IReadOnlyCollection<string> topics, IReadOnlyCollection<TopicPartition> owned)
     {
         _joinedTopics = topics;
@@ -91,7 +91,7 @@ internal sealed class Membership(ClusterLink cluster, CoordinatorConnection? coo
     }
 
     /// <returns>The completed task of <see cref="IGroupMember.JoinAsync"/>, once. Null if no join has ended.</returns>
-    public Task<IReadOnlyCollection<TopicPartition>?>? TakeEndedJoin()
+    public Task<IReadOnlyCollection<TopicPartition>?>? TakeCompletedJoin()
     {
         if (_join is not { IsCompleted: true } ended)
         {
@@ -115,10 +115,10 @@ internal sealed class Membership(ClusterLink cluster, CoordinatorConnection? coo
     }
 
     /// <summary>Call it before the last commit. That commit may wait for a join under way, but must leave time to leave the group.</summary>
-    public void LimitJoin() => _join = _join?.WaitAsync(cluster.Options.RequestTimeout / 2, options.GivenUp);
+    public void LimitJoinWait() => _join = _join?.WaitAsync(cluster.Options.RequestTimeout / 2, options.GivenUp);
 
     /// <summary>Forgets the member and its join. The caller then makes the member leave.</summary>
-    public void End()
+    public void ClearMember()
     {
         Member = null;
         _join = null;

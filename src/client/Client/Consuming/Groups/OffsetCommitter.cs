@@ -8,7 +8,7 @@ namespace Milena.Client;
 internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection coordinator, ConsumerOptions options, Func<MemberGeneration> getGeneration)
 {
     /// <summary>From this version on a request may name several groups, and has another shape for it.</summary>
-    private const short ManyGroups = 8;
+    private const short FirstVersionWithBatchedGroups = 8;
 
     /// <summary>The result of an offset fetch.</summary>
     /// <param name="Offsets">Without partitions for which it has committed nothing.</param>
@@ -20,19 +20,19 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
     }
 
     /// <exception cref="ClientException">The group does not respond, or refuses.</exception>
-    public async Task<Found> FindAsync(IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation)
+    public async Task<Found> FetchOffsetsAsync(IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation)
     {
         return await coordinator.RetryAsync(
             async () =>
             {
-                var topics = await TopicsOfAsync(partitions, cancellation).ConfigureAwait(false);
+                var topics = await ResolveTopicIdsAsync(partitions, cancellation).ConfigureAwait(false);
                 if (topics.Count == 0)
                 {
                     return new Found([], topics.Keys);
                 }
 
                 var existing = partitions.Where(partition => topics.ContainsKey(partition.Topic)).ToList();
-                var offsets = await RequestAsync(existing, topics, cancellation).ConfigureAwait(false);
+                var offsets = await SendOffsetFetchAsync(existing, topics, cancellation).ConfigureAwait(false);
                 return new Found(offsets, topics.Keys);
             },
             cancellation).ConfigureAwait(false);
@@ -65,7 +65,7 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
 
         async Task<Dictionary<TopicPartition, CommittedOffset>> CommitOnceAsync()
         {
-            var topics = await TopicsOfAsync(offsets.Keys, cancellation).ConfigureAwait(false);
+            var topics = await ResolveTopicIdsAsync(offsets.Keys, cancellation).ConfigureAwait(false);
             var validOffsets = new Dictionary<TopicPartition, CommittedOffset>();
             foreach (var (partition, offset) in offsets)
             {
@@ -84,7 +84,7 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
 
             if (validOffsets.Count > 0)
             {
-                await SendAsync(validOffsets, topics, cancellation).ConfigureAwait(false);
+                await SendOffsetCommitAsync(validOffsets, topics, cancellation).ConfigureAwait(false);
             }
 
             return validOffsets;
@@ -123,12 +123,12 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
     }
 
     /// <returns>Without topics that are deleted.</returns>
-    private async Task<Dictionary<string, Guid>> TopicsOfAsync(IEnumerable<TopicPartition> partitions, CancellationToken cancellation)
+    private async Task<Dictionary<string, Guid>> ResolveTopicIdsAsync(IEnumerable<TopicPartition> partitions, CancellationToken cancellation)
     {
         var topics = new Dictionary<string, Guid>();
         foreach (var topic in partitions.Select(partition => partition.Topic).Distinct())
         {
-            if (await cluster.TopicUnlessDeletedAsync(topic, cancellation).ConfigureAwait(false) is { } found)
+            if (await cluster.GetTopicUnlessDeletedAsync(topic, cancellation).ConfigureAwait(false) is { } found)
             {
                 topics[topic] = found.Id;
             }
@@ -137,7 +137,7 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
         return topics;
     }
 
-    private async Task<Dictionary<TopicPartition, CommittedOffset>> RequestAsync(
+    private async Task<Dictionary<TopicPartition, CommittedOffset>> SendOffsetFetchAsync(
         IReadOnlyCollection<TopicPartition> partitions, Dictionary<string, Guid> topics, CancellationToken cancellation)
     {
         var request = new OffsetFetchRequest
@@ -159,14 +159,14 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
                 },
             ],
         };
-        if (await coordinator.VersionOfAsync(ApiKey.OffsetFetch, cancellation).ConfigureAwait(false) < ManyGroups)
+        if (await coordinator.GetApiVersionAsync(ApiKey.OffsetFetch, cancellation).ConfigureAwait(false) < FirstVersionWithBatchedGroups)
         {
             throw new NotSupportedException("The broker is older than Kafka 3.0, whose groups this client does not serve.");
         }
 
         using var response = await coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
         var found = response.Message.Groups.Single();
-        Check(found.ErrorCode, "asked for");
+        ThrowIfFailed(found.ErrorCode, "asked for");
         if (found.Topics.Exists(topic => topic.Partitions.Exists(partition => partition.ErrorCode == ErrorCode.UnknownTopicId)))
         {
             // Refresh the metadata, so that the next attempt names the topic that exists now.
@@ -185,7 +185,7 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
 
             foreach (var partition in topic.Partitions)
             {
-                Check(partition.ErrorCode, "asked for");
+                ThrowIfFailed(partition.ErrorCode, "asked for");
                 if (partition.CommittedOffset >= 0)
                 {
                     offsets[new TopicPartition(name, partition.PartitionIndex)] = new CommittedOffset(
@@ -197,7 +197,7 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
         return offsets;
     }
 
-    private async Task SendAsync(
+    private async Task SendOffsetCommitAsync(
         IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets, Dictionary<string, Guid> topics, CancellationToken cancellation)
     {
         var (member, generation) = getGeneration();
@@ -235,11 +235,11 @@ internal sealed class OffsetCommitter(ClusterLink cluster, CoordinatorConnection
 
         foreach (var partition in partitions)
         {
-            Check(partition.ErrorCode, "committed");
+            ThrowIfFailed(partition.ErrorCode, "committed");
         }
     }
 
-    private void Check(ErrorCode code, string action)
+    private void ThrowIfFailed(ErrorCode code, string action)
     {
         if (code is ErrorCode.RebalanceInProgress or ErrorCode.IllegalGeneration or ErrorCode.UnknownMemberId or ErrorCode.FencedInstanceId
             or ErrorCode.StaleMemberEpoch or ErrorCode.FencedMemberEpoch)

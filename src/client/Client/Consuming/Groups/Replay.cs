@@ -16,9 +16,9 @@ internal sealed partial class Replay(ClusterLink cluster, OffsetCommitter offset
     public string Note { get; } = $"replayed from {from.UtcDateTime.ToString("O", CultureInfo.InvariantCulture)}";
 
     /// <summary>Finds the start offsets. None is above the committed offset, because that would skip records.</summary>
-    public async Task<OffsetCommitter.Found> FindAsync(IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation)
+    public async Task<OffsetCommitter.Found> FindStartOffsetsAsync(IReadOnlyCollection<TopicPartition> partitions, CancellationToken cancellation)
     {
-        var found = await offsets.FindAsync(partitions, cancellation).ConfigureAwait(false);
+        var found = await offsets.FetchOffsetsAsync(partitions, cancellation).ConfigureAwait(false);
         var partitionsToRewind = partitions
             .Where(partition => found.Topics.Contains(partition.Topic))
             .Where(partition => !options.OwnTopics.Contains(partition.Topic))

@@ -13,8 +13,8 @@ internal sealed class AcquiredRecords
     private readonly ShareLane _lane;
     private readonly IReadOnlyList<ShareFetchResponse.AcquiredRecordsStruct> _ranges;
     private readonly long _expiresAt;
-    private int _range;
-    private long _next;
+    private int _rangeIndex;
+    private long _nextOffset;
 
     /// <param name="lastsUntil">The timestamp at which the acquisition locks expire, and the broker gives the records to other consumers.</param>
     public AcquiredRecords(
@@ -25,9 +25,9 @@ internal sealed class AcquiredRecords
         _ranges = data.AcquiredRecords;
         _expiresAt = lastsUntil;
         Session = lane.Session;
-        _next = _ranges[0].FirstOffset;
+        _nextOffset = _ranges[0].FirstOffset;
         Records = new FetchedRecords(
-            PartitionPosition.At(partition.Partition, new CommittedOffset(_next)), data.Records.Memory, _next, aborted: null, checkCrcs, release);
+            PartitionPosition.At(partition.Partition, new CommittedOffset(_nextOffset)), data.Records.Memory, _nextOffset, aborted: null, checkCrcs, release);
     }
 
     public SharePartitionKey Partition { get; }
@@ -37,39 +37,39 @@ internal sealed class AcquiredRecords
     /// <summary>The share session in which the records were acquired. When it ends, they return to the group.</summary>
     public int Session { get; }
 
-    public bool IsOver(TimeProvider time) => Session != _lane.Session || time.GetTimestamp() >= _expiresAt;
+    public bool IsExpired(TimeProvider time) => Session != _lane.Session || time.GetTimestamp() >= _expiresAt;
 
     /// <summary>Whether this consumer has acquired a record, and its delivery count. Acknowledges skipped acquired offsets as gaps.</summary>
-    public bool IsOwn(long offset, out int deliveryCount)
+    public bool TryAdvanceToAcquired(long offset, out int deliveryCount)
     {
         deliveryCount = 0;
-        while (_range < _ranges.Count && _ranges[_range].LastOffset < offset)
+        while (_rangeIndex < _ranges.Count && _ranges[_rangeIndex].LastOffset < offset)
         {
-            PassOver(_ranges[_range].LastOffset + 1);
-            _range++;
-            _next = _range < _ranges.Count ? _ranges[_range].FirstOffset : long.MaxValue;
+            AcknowledgeGapBefore(_ranges[_rangeIndex].LastOffset + 1);
+            _rangeIndex++;
+            _nextOffset = _rangeIndex < _ranges.Count ? _ranges[_rangeIndex].FirstOffset : long.MaxValue;
         }
 
-        if (_range == _ranges.Count || offset < _ranges[_range].FirstOffset)
+        if (_rangeIndex == _ranges.Count || offset < _ranges[_rangeIndex].FirstOffset)
         {
             return false;
         }
 
-        PassOver(offset);
-        _next = offset + 1;
-        deliveryCount = _ranges[_range].DeliveryCount;
+        AcknowledgeGapBefore(offset);
+        _nextOffset = offset + 1;
+        deliveryCount = _ranges[_rangeIndex].DeliveryCount;
         return true;
     }
 
-    public void Respond(long offset, Acknowledgement how) => _lane.Respond(this, offset, offset, (sbyte)how);
+    public void Acknowledge(long offset, Acknowledgement how) => _lane.QueueAcknowledgement(this, offset, offset, (sbyte)how);
 
     public Task<ErrorCode> RenewAsync(long offset) => _lane.RenewAsync(this, offset);
 
     /// <summary>Call it when all records have been read.</summary>
-    public void Leave()
+    public void FinishReading()
     {
         // Acknowledges the rest of the acquired ranges as gaps.
-        IsOwn(long.MaxValue, out _);
+        TryAdvanceToAcquired(long.MaxValue, out _);
         Drop();
     }
 
@@ -77,15 +77,15 @@ internal sealed class AcquiredRecords
     public void Drop()
     {
         Records.Release();
-        _lane.Left();
+        _lane.OnFetchReleased();
     }
 
     /// <summary>Acknowledges offsets without records as gaps. Otherwise the broker would deliver them again and again.</summary>
-    private void PassOver(long offset)
+    private void AcknowledgeGapBefore(long offset)
     {
-        if (_next < offset)
+        if (_nextOffset < offset)
         {
-            _lane.Respond(this, _next, offset - 1, ShareLane.Gap);
+            _lane.QueueAcknowledgement(this, _nextOffset, offset - 1, ShareLane.Gap);
         }
     }
 }
@@ -93,15 +93,15 @@ internal sealed class AcquiredRecords
 /// <summary>The memory of one response, which goes back to the pool when the last partition in it is read.</summary>
 internal sealed class SharedFetchResponse(Answer<ShareFetchResponse> response)
 {
-    private int _readers = 1;
+    private int _referenceCount = 1;
 
     public ShareFetchResponse Message => response.Message;
 
-    public void Keep() => Interlocked.Increment(ref _readers);
+    public void AddReference() => Interlocked.Increment(ref _referenceCount);
 
     public void Release()
     {
-        if (Interlocked.Decrement(ref _readers) == 0)
+        if (Interlocked.Decrement(ref _referenceCount) == 0)
         {
             response.Dispose();
         }

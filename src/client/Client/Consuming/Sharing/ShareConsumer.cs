@@ -18,22 +18,22 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     private readonly ShareReader _reader;
     private readonly ShareConsumerOptions _options;
     private readonly FetchedRecordReader<TKey, TValue> _decoder;
-    private readonly RecordFunc<ConsumedRecord<TKey, TValue>?> _read;
+    private readonly RecordFunc<ConsumedRecord<TKey, TValue>?> _decodeRecord;
 
     /// <summary>The records that the application has not acknowledged.</summary>
     private readonly ConcurrentDictionary<(TopicPartition Partition, long Offset), AcquiredRecords> _delivered = new();
-    private AcquiredRecords? _current;
-    private Task? _preparing;
+    private AcquiredRecords? _currentFetch;
+    private Task? _serdePreparation;
 
     /// <summary>What the next call has to throw.</summary>
-    private UnreadableRecordException? _unreadable;
+    private UnreadableRecordException? _deferredError;
 
     internal ShareConsumer(ClusterLink cluster, string group, ShareConsumerOptions options, ISerde<TKey> keys, ISerde<TValue> values)
     {
         _reader = new ShareReader(cluster, group, options);
         _options = options;
         _decoder = new FetchedRecordReader<TKey, TValue>(keys, values);
-        _read = Read;
+        _decodeRecord = DecodeIfAcquired;
     }
 
     /// <summary>The partitions that this consumer reads now. Others may read them too.</summary>
@@ -51,16 +51,16 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     /// </exception>
     public async ValueTask<ConsumedRecord<TKey, TValue>> NextAsync(CancellationToken cancellation = default)
     {
-        AcceptDelivered();
+        AcceptDeliveredRecords();
         while (true)
         {
             cancellation.ThrowIfCancellationRequested();
-            if (TryNext(out var record))
+            if (TryReadNextRecord(out var record))
             {
                 return record;
             }
 
-            if (_preparing is { } preparation)
+            if (_serdePreparation is { } preparation)
             {
                 await preparation.WaitAsync(cancellation).ConfigureAwait(false);
             }
@@ -78,7 +78,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         var batch = new List<ConsumedRecord<TKey, TValue>> { await NextAsync(cancellation).ConfigureAwait(false) };
         try
         {
-            while (batch.TryEnsureCapacity(_options.MaxBatchRecords) && TryNext(out var record))
+            while (batch.TryEnsureCapacity(_options.MaxBatchRecords) && TryReadNextRecord(out var record))
             {
                 batch.Add(record);
             }
@@ -86,7 +86,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         catch (UnreadableRecordException e)
         {
             // Return the records read so far, and throw in the next call. Throwing now would lose them, because the next call accepts them.
-            _unreadable = e;
+            _deferredError = e;
         }
         catch (Exception e) when (Causes.IsOutOfMemory(e))
         {
@@ -113,10 +113,10 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     {
         if (!_delivered.TryRemove((record.TopicPartition, record.Offset), out var acquired))
         {
-            throw NotDelivered(record);
+            throw CreateAlreadyAcknowledgedError(record);
         }
 
-        acquired.Respond(record.Offset, how);
+        acquired.Acknowledge(record.Offset, how);
     }
 
     /// <summary>Asks for more time for a record: the group's <c>share.record.lock.duration.ms</c>, from now on.</summary>
@@ -126,7 +126,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     {
         if (!_delivered.TryGetValue((record.TopicPartition, record.Offset), out var acquired))
         {
-            throw NotDelivered(record);
+            throw CreateAlreadyAcknowledgedError(record);
         }
 
         ThrowIfRejected(await acquired.RenewAsync(record.Offset).WaitAsync(cancellation).ConfigureAwait(false));
@@ -141,7 +141,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     /// </exception>
     public async Task CommitAsync(CancellationToken cancellation = default)
     {
-        AcceptDelivered();
+        AcceptDeliveredRecords();
         ThrowIfRejected(await _reader.FlushAsync(cancellation).ConfigureAwait(false));
     }
 
@@ -151,7 +151,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
     /// </remarks>
     public ValueTask DisposeAsync() => _reader.DisposeAsync();
 
-    private static InvalidOperationException NotDelivered(ConsumedRecord<TKey, TValue> record) =>
+    private static InvalidOperationException CreateAlreadyAcknowledgedError(ConsumedRecord<TKey, TValue> record) =>
         new($"The record at offset {record.Offset} of {record.TopicPartition} is not in hand: it was acknowledged already.");
 
     private static void ThrowIfRejected(ErrorCode error)
@@ -163,7 +163,7 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         }
     }
 
-    private void AcceptDelivered()
+    private void AcceptDeliveredRecords()
     {
         if (_options.AcceptsByItself)
         {
@@ -171,18 +171,18 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
             {
                 if (_delivered.TryRemove((partition, offset), out var acquired))
                 {
-                    acquired.Respond(offset, Acknowledgement.Accept);
+                    acquired.Acknowledge(offset, Acknowledgement.Accept);
                 }
             }
         }
     }
 
-    private bool TryNext(out ConsumedRecord<TKey, TValue> record)
+    private bool TryReadNextRecord(out ConsumedRecord<TKey, TValue> record)
     {
-        _preparing = null;
-        if (_unreadable is { } unreadable)
+        _serdePreparation = null;
+        if (_deferredError is { } unreadable)
         {
-            _unreadable = null;
+            _deferredError = null;
             throw unreadable;
         }
 
@@ -190,12 +190,12 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
         {
             try
             {
-                if (!current.Records.TryRead(_read, out var read))
+                if (!current.Records.TryRead(_decodeRecord, out var read))
                 {
-                    _current = null;
-                    current.Leave();
+                    _currentFetch = null;
+                    current.FinishReading();
                 }
-                else if (_preparing is not null)
+                else if (_serdePreparation is not null)
                 {
                     current.Records.StepBack();
                     break;
@@ -212,12 +212,12 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
                 if (e.Code == ErrorCode.CorruptMessage)
                 {
                     // The batch may have been damaged in transit. The remaining records return to the group when their locks expire.
-                    _current = null;
+                    _currentFetch = null;
                     current.Drop();
                 }
                 else
                 {
-                    current.Respond(e.Offset, Acknowledgement.Release);
+                    current.Acknowledge(e.Offset, Acknowledgement.Release);
                 }
 
                 throw;
@@ -230,19 +230,19 @@ public sealed class ShareConsumer<TKey, TValue> : IAsyncEnumerable<ConsumedRecor
 
     private AcquiredRecords? GetOrTakeFetch()
     {
-        _current ??= _reader.Take();
-        return _current;
+        _currentFetch ??= _reader.Take();
+        return _currentFetch;
     }
 
     /// <returns>Null for a record that is another consumer's, or whose serde is not prepared yet.</returns>
-    private ConsumedRecord<TKey, TValue>? Read(in RecordBatchHeader header, in RecordView record, long offset)
+    private ConsumedRecord<TKey, TValue>? DecodeIfAcquired(in RecordBatchHeader header, in RecordView record, long offset)
     {
-        if (!_current!.IsOwn(offset, out var deliveryCount))
+        if (!_currentFetch!.TryAdvanceToAcquired(offset, out var deliveryCount))
         {
             return null;
         }
 
-        var decoded = _decoder.Read(_current.Partition.Partition, header, record, offset, out _preparing);
+        var decoded = _decoder.Read(_currentFetch.Partition.Partition, header, record, offset, out _serdePreparation);
         if (decoded is null)
         {
             return null;

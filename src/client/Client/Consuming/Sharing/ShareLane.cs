@@ -23,17 +23,17 @@ internal sealed partial class ShareLane(
     /// <summary>
     /// The next response is fetched while the application reads one. More are not prefetched, because their acquisition locks would run meanwhile.
     /// </summary>
-    private const int MaxWaiting = 2;
+    private const int MaxBufferedFetches = 2;
 
     private readonly Lock _gate = new();
-    private readonly SemaphoreSlim _due = new(0);
+    private readonly SemaphoreSlim _workSignal = new(0);
     private readonly ILogger _logger = cluster.Options.Logs.CreateLogger("Milena.Client.ShareConsumer");
-    private HashSet<SharePartitionKey> _wanted = [];
-    private HashSet<SharePartitionKey> _known = [];
-    private AcknowledgementBatch _acknowledgements = new();
-    private AcknowledgementBatch? _sent;
+    private HashSet<SharePartitionKey> _assignedPartitions = [];
+    private HashSet<SharePartitionKey> _sessionPartitions = [];
+    private AcknowledgementBatch _pendingAcks = new();
+    private AcknowledgementBatch? _sentAcks;
     private int _epoch;
-    private int _waiting;
+    private int _bufferedFetches;
     private int _session;
     private Task _running = Task.CompletedTask;
 
@@ -58,22 +58,22 @@ internal sealed partial class ShareLane(
     public int Session => Volatile.Read(ref _session);
 
     /// <summary>Fetches these partitions from now on.</summary>
-    public void Want(IEnumerable<SharePartitionKey> partitions)
+    public void SetPartitions(IEnumerable<SharePartitionKey> partitions)
     {
         lock (_gate)
         {
-            _wanted = [.. partitions];
+            _assignedPartitions = [.. partitions];
             if (_running.IsCompleted)
             {
-                _running = SupervisedLoop.Ends(failed).Start(RunAsync, stopping);
+                _running = SupervisedLoop.Ends(failed).Start(RunSessionAsync, stopping);
             }
         }
 
-        _due.Release();
+        _workSignal.Release();
     }
 
     /// <returns>The result of the request that carries the acknowledgement; null if the records' session has ended.</returns>
-    public Task<ErrorCode>? Respond(AcquiredRecords from, long first, long last, sbyte type)
+    public Task<ErrorCode>? QueueAcknowledgement(AcquiredRecords from, long first, long last, sbyte type)
     {
         var isOutcome = type is not (Gap or Renew);
         lock (_gate)
@@ -82,29 +82,29 @@ internal sealed partial class ShareLane(
             {
                 if (isOutcome)
                 {
-                    KeepError(ErrorCode.InvalidRecordState);
+                    KeepFirstError(ErrorCode.InvalidRecordState);
                 }
 
                 return null;
             }
 
-            if (!_acknowledgements.Ranges.TryGetValue(from.Partition, out var ranges))
+            if (!_pendingAcks.Ranges.TryGetValue(from.Partition, out var ranges))
             {
                 ranges = [];
-                _acknowledgements.Ranges.Add(from.Partition, ranges);
+                _pendingAcks.Ranges.Add(from.Partition, ranges);
             }
 
             ranges[first] = (last, type);
-            _acknowledgements.HasRenewals |= type == Renew;
-            _acknowledgements.HasOutcomes |= isOutcome;
-            return _acknowledgements.Completion.Task;
+            _pendingAcks.HasRenewals |= type == Renew;
+            _pendingAcks.HasOutcomes |= isOutcome;
+            return _pendingAcks.Completion.Task;
         }
     }
 
     public Task<ErrorCode> RenewAsync(AcquiredRecords from, long offset)
     {
-        var result = Respond(from, offset, offset, Renew);
-        _due.Release();
+        var result = QueueAcknowledgement(from, offset, offset, Renew);
+        _workSignal.Release();
         return result ?? Task.FromResult(ErrorCode.InvalidRecordState);
     }
 
@@ -114,11 +114,11 @@ internal sealed partial class ShareLane(
         Task sent, next;
         lock (_gate)
         {
-            sent = _sent is { Ranges.Count: > 0 } ? _sent.Completion.Task : Task.CompletedTask;
-            next = _acknowledgements.Ranges.Count > 0 ? _acknowledgements.Completion.Task : Task.CompletedTask;
+            sent = _sentAcks is { Ranges.Count: > 0 } ? _sentAcks.Completion.Task : Task.CompletedTask;
+            next = _pendingAcks.Ranges.Count > 0 ? _pendingAcks.Completion.Task : Task.CompletedTask;
         }
 
-        _due.Release();
+        _workSignal.Release();
         return Task.WhenAll(sent, next);
     }
 
@@ -134,14 +134,14 @@ internal sealed partial class ShareLane(
     }
 
     /// <summary>Call it when the application has finished with one partition's fetched records.</summary>
-    public void Left()
+    public void OnFetchReleased()
     {
         lock (_gate)
         {
-            _waiting--;
+            _bufferedFetches--;
         }
 
-        _due.Release();
+        _workSignal.Release();
     }
 
     /// <summary>
@@ -155,22 +155,22 @@ internal sealed partial class ShareLane(
             return;
         }
 
-        var finalAcks = Take();
+        var finalAcks = TakePendingAcks();
         try
         {
             var request =
-                new ShareAcknowledgeRequest { GroupId = group, MemberId = member, ShareSessionEpoch = LastEpoch, Topics = ToAcknowledge(finalAcks) };
+                new ShareAcknowledgeRequest { GroupId = group, MemberId = member, ShareSessionEpoch = LastEpoch, Topics = ToAcknowledgeTopics(finalAcks) };
             using var response = await cluster.RequestAsync<ShareAcknowledgeResponse>(
                 broker, ConnectionUse.Fetching, ApiKey.ShareAcknowledge, request, cancellation, lane: lane).ConfigureAwait(false);
-            Complete(finalAcks, ErrorOf(response.Message));
+            CompleteAcks(finalAcks, FindFirstError(response.Message));
         }
         catch (Exception e) when (Errors.IsLostConnection(e) || e is OperationCanceledException or ObjectDisposedException)
         {
-            Complete(finalAcks, ErrorCode.NetworkException);
+            CompleteAcks(finalAcks, ErrorCode.NetworkException);
         }
     }
 
-    private async Task RunAsync()
+    private async Task RunSessionAsync()
     {
         var attempt = 0;
         while (!stopping.IsCancellationRequested)
@@ -181,66 +181,66 @@ internal sealed partial class ShareLane(
                 bool mayFetch;
                 lock (_gate)
                 {
-                    var hasPartitions = _wanted.Count > 0 || _known.Count > 0;
-                    mayFetch = _waiting < MaxWaiting && hasPartitions && !_acknowledgements.HasRenewals;
+                    var hasPartitions = _assignedPartitions.Count > 0 || _sessionPartitions.Count > 0;
+                    mayFetch = _bufferedFetches < MaxBufferedFetches && hasPartitions && !_pendingAcks.HasRenewals;
                 }
 
                 if (mayFetch)
                 {
-                    acks = Take();
-                    await FetchAsync(acks).ConfigureAwait(false);
+                    acks = TakePendingAcks();
+                    await SendShareFetchAsync(acks).ConfigureAwait(false);
                 }
-                else if (_acknowledgements.Ranges.Count > 0 && _epoch != FirstEpoch)
+                else if (_pendingAcks.Ranges.Count > 0 && _epoch != FirstEpoch)
                 {
-                    acks = Take();
-                    await AcknowledgeAsync(acks).ConfigureAwait(false);
+                    acks = TakePendingAcks();
+                    await SendAcknowledgementsAsync(acks).ConfigureAwait(false);
                 }
                 else
                 {
-                    await _due.WaitAsync(stopping).ConfigureAwait(false);
+                    await _workSignal.WaitAsync(stopping).ConfigureAwait(false);
                 }
 
                 attempt = 0;
             }
             catch (OperationCanceledException) when (stopping.IsCancellationRequested)
             {
-                Complete(acks, ErrorCode.NetworkException);
+                CompleteAcks(acks, ErrorCode.NetworkException);
                 return;
             }
             catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException { IsRetriable: true })
             {
                 Lost(_logger, group, broker, e.Message);
-                Restart(acks, ErrorCode.NetworkException);
+                RestartSession(acks, ErrorCode.NetworkException);
                 moved();
                 attempt++;
-                await Task.Delay(cluster.Backoff.After(attempt), cluster.Options.Time, stopping)
+                await Task.Delay(cluster.Backoff.GetDelay(attempt), cluster.Options.Time, stopping)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (Exception e)
             {
-                Restart(acks, (e as ClientException)?.Code ?? ErrorCode.UnknownServerError);
+                RestartSession(acks, (e as ClientException)?.Code ?? ErrorCode.UnknownServerError);
                 throw;
             }
         }
     }
 
-    private AcknowledgementBatch Take()
+    private AcknowledgementBatch TakePendingAcks()
     {
         lock (_gate)
         {
-            var taken = _acknowledgements;
-            _acknowledgements = new();
-            _sent = taken;
+            var taken = _pendingAcks;
+            _pendingAcks = new();
+            _sentAcks = taken;
             return taken;
         }
     }
 
-    private async Task FetchAsync(AcknowledgementBatch acks)
+    private async Task SendShareFetchAsync(AcknowledgementBatch acks)
     {
         HashSet<SharePartitionKey> assigned;
         lock (_gate)
         {
-            assigned = _wanted;
+            assigned = _assignedPartitions;
         }
 
         var request = CreateFetchRequest(assigned, acks);
@@ -249,17 +249,17 @@ internal sealed partial class ShareLane(
             lane).ConfigureAwait(false));
         try
         {
-            if (!IsGood(response.Message.ErrorCode, response.Message.ErrorMessage, acks))
+            if (!HandleSessionResult(response.Message.ErrorCode, response.Message.ErrorMessage, acks))
             {
                 return;
             }
 
-            _known = assigned;
+            _sessionPartitions = assigned;
             AdvanceSessionEpoch();
-            if (!Read(response, acks))
+            if (!HandleFetchResponse(response, acks))
             {
                 // The broker responds at once while the error lasts.
-                await Task.Delay(cluster.Backoff.After(1), cluster.Options.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(cluster.Backoff.GetDelay(1), cluster.Options.Time, stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
         finally
@@ -271,7 +271,7 @@ internal sealed partial class ShareLane(
     /// <summary>Lists only the changes to the session, and the partitions that have acknowledgements.</summary>
     private ShareFetchRequest CreateFetchRequest(HashSet<SharePartitionKey> assigned, AcknowledgementBatch acks)
     {
-        var addedOrAcknowledged = assigned.Except(_known).Union(acks.Ranges.Keys);
+        var addedOrAcknowledged = assigned.Except(_sessionPartitions).Union(acks.Ranges.Keys);
         var topics = addedOrAcknowledged
             .GroupBy(partition => partition.TopicId)
             .Select(topic => new ShareFetchRequest.FetchTopic
@@ -280,7 +280,7 @@ internal sealed partial class ShareLane(
                 Partitions = [.. topic.Select(partition => ToFetchPartition(partition, acks))],
             });
 
-        var unassigned = _known.Union(acks.Ranges.Keys).Except(assigned);
+        var unassigned = _sessionPartitions.Union(acks.Ranges.Keys).Except(assigned);
         var forgottenTopics = unassigned
             .GroupBy(partition => partition.TopicId)
             .Select(topic => new ShareFetchRequest.ForgottenTopic
@@ -306,7 +306,7 @@ internal sealed partial class ShareLane(
 
     private static ShareFetchRequest.FetchPartition ToFetchPartition(SharePartitionKey partition, AcknowledgementBatch acks)
     {
-        var batches = BatchesOf(acks, partition).Select(batch => new ShareFetchRequest.AcknowledgementBatch
+        var batches = MergeAckRanges(acks, partition).Select(batch => new ShareFetchRequest.AcknowledgementBatch
         {
             FirstOffset = batch.First,
             LastOffset = batch.Last,
@@ -319,7 +319,7 @@ internal sealed partial class ShareLane(
     private void AdvanceSessionEpoch() => _epoch = _epoch == int.MaxValue ? 1 : _epoch + 1;
 
     /// <returns>False if a partition has an error, and no other one has records.</returns>
-    private bool Read(SharedFetchResponse response, AcknowledgementBatch acks)
+    private bool HandleFetchResponse(SharedFetchResponse response, AcknowledgementBatch acks)
     {
         var locksExpireAt = cluster.Options.Time.GetTimestamp()
             + (response.Message.AcquisitionLockTimeoutMs * cluster.Options.Time.TimestampFrequency / 1000);
@@ -336,7 +336,7 @@ internal sealed partial class ShareLane(
                 }
 
                 hasPartitionError |= data.ErrorCode != ErrorCode.None;
-                var partition = _known.FirstOrDefault(key => key.TopicId == topic.TopicId && key.Partition.Partition == data.PartitionIndex);
+                var partition = _sessionPartitions.FirstOrDefault(key => key.TopicId == topic.TopicId && key.Partition.Partition == data.PartitionIndex);
                 if (partition == default)
                 {
                     continue;
@@ -351,10 +351,10 @@ internal sealed partial class ShareLane(
                 if (data.AcquiredRecords.Count > 0)
                 {
                     hasRecords = true;
-                    response.Keep();
+                    response.AddReference();
                     lock (_gate)
                     {
-                        _waiting++;
+                        _bufferedFetches++;
                     }
 
                     take(new AcquiredRecords(this, partition, data, locksExpireAt, options.CheckCrcs, response.Release));
@@ -362,7 +362,7 @@ internal sealed partial class ShareLane(
             }
         }
 
-        OnResponse(acks, firstAckError);
+        HandleAckResult(acks, firstAckError);
         if (hasPartitionError)
         {
             moved();
@@ -371,7 +371,7 @@ internal sealed partial class ShareLane(
         return hasRecords || !hasPartitionError;
     }
 
-    private async Task AcknowledgeAsync(AcknowledgementBatch acks)
+    private async Task SendAcknowledgementsAsync(AcknowledgementBatch acks)
     {
         var request = new ShareAcknowledgeRequest
         {
@@ -379,55 +379,55 @@ internal sealed partial class ShareLane(
             MemberId = member,
             ShareSessionEpoch = _epoch,
             IsRenewAck = acks.HasRenewals,
-            Topics = ToAcknowledge(acks)
+            Topics = ToAcknowledgeTopics(acks)
         };
         using var response = await cluster.RequestAsync<ShareAcknowledgeResponse>(
             broker, ConnectionUse.Fetching, ApiKey.ShareAcknowledge, request, stopping, lane: lane).ConfigureAwait(false);
-        if (IsGood(response.Message.ErrorCode, response.Message.ErrorMessage, acks))
+        if (HandleSessionResult(response.Message.ErrorCode, response.Message.ErrorMessage, acks))
         {
             AdvanceSessionEpoch();
-            OnResponse(acks, ErrorOf(response.Message));
+            HandleAckResult(acks, FindFirstError(response.Message));
         }
     }
 
     /// <returns>False if the session had to be restarted.</returns>
-    private bool IsGood(ErrorCode code, string? message, AcknowledgementBatch acks)
+    private bool HandleSessionResult(ErrorCode code, string? message, AcknowledgementBatch acks)
     {
         switch (code)
         {
             case ErrorCode.None:
                 return true;
             case ErrorCode.ShareSessionNotFound or ErrorCode.InvalidShareSessionEpoch:
-                Restart(acks, code);
+                RestartSession(acks, code);
                 return false;
             default:
                 throw new ClientException(code, $"Broker {broker} refuses the share group '{group}': {message ?? code.ToString()}");
         }
     }
 
-    private void OnResponse(AcknowledgementBatch acks, ErrorCode error)
+    private void HandleAckResult(AcknowledgementBatch acks, ErrorCode error)
     {
         if (error != ErrorCode.None)
         {
             Refused(_logger, group, broker, error);
         }
 
-        Complete(acks, error);
+        CompleteAcks(acks, error);
     }
 
-    private void Complete(AcknowledgementBatch? acks, ErrorCode error)
+    private void CompleteAcks(AcknowledgementBatch? acks, ErrorCode error)
     {
         lock (_gate)
         {
             if (acks is not null && acks.Completion.TrySetResult(error) && acks.HasOutcomes)
             {
-                KeepError(error);
+                KeepFirstError(error);
             }
         }
     }
 
     /// <summary>Call it with the lock held.</summary>
-    private void KeepError(ErrorCode error)
+    private void KeepFirstError(ErrorCode error)
     {
         if (_unreportedError == ErrorCode.None)
         {
@@ -436,20 +436,20 @@ internal sealed partial class ShareLane(
     }
 
     /// <summary>Abandons the share session. The records acquired in it return to the group.</summary>
-    private void Restart(AcknowledgementBatch? acks, ErrorCode reason)
+    private void RestartSession(AcknowledgementBatch? acks, ErrorCode reason)
     {
         lock (_gate)
         {
             _epoch = FirstEpoch;
-            _known = [];
+            _sessionPartitions = [];
             _session++;
-            Complete(acks, reason);
-            Complete(_acknowledgements, reason);
-            _acknowledgements = new();
+            CompleteAcks(acks, reason);
+            CompleteAcks(_pendingAcks, reason);
+            _pendingAcks = new();
         }
     }
 
-    private static ErrorCode ErrorOf(ShareAcknowledgeResponse response)
+    private static ErrorCode FindFirstError(ShareAcknowledgeResponse response)
     {
         if (response.ErrorCode != ErrorCode.None)
         {
@@ -462,7 +462,7 @@ internal sealed partial class ShareLane(
             .FirstOrDefault(error => error != ErrorCode.None);
     }
 
-    private static List<ShareAcknowledgeRequest.AcknowledgeTopic> ToAcknowledge(AcknowledgementBatch acks) =>
+    private static List<ShareAcknowledgeRequest.AcknowledgeTopic> ToAcknowledgeTopics(AcknowledgementBatch acks) =>
     [
         .. acks.Ranges.Keys.GroupBy(partition => partition.TopicId).Select(topic => new ShareAcknowledgeRequest.AcknowledgeTopic
         {
@@ -474,7 +474,7 @@ internal sealed partial class ShareLane(
     private static ShareAcknowledgeRequest.AcknowledgePartition ToAcknowledgePartition(
         SharePartitionKey partition, AcknowledgementBatch acks)
     {
-        var batches = BatchesOf(acks, partition).Select(batch => new ShareAcknowledgeRequest.AcknowledgementBatch
+        var batches = MergeAckRanges(acks, partition).Select(batch => new ShareAcknowledgeRequest.AcknowledgementBatch
         {
             FirstOffset = batch.First,
             LastOffset = batch.Last,
@@ -484,7 +484,7 @@ internal sealed partial class ShareLane(
     }
 
     /// <summary>Merges adjacent ranges that have the same acknowledgement type.</summary>
-    private static List<(long First, long Last, sbyte Type)> BatchesOf(AcknowledgementBatch acks, SharePartitionKey partition)
+    private static List<(long First, long Last, sbyte Type)> MergeAckRanges(AcknowledgementBatch acks, SharePartitionKey partition)
     {
         var batches = new List<(long First, long Last, sbyte Type)>();
         foreach (var (first, (last, type)) in acks.Ranges.GetValueOrDefault(partition) ?? [])

@@ -16,13 +16,13 @@ internal sealed partial class ShareMember(
     private const int LeaveEpoch = -1;
 
     private readonly CancellationTokenSource _leaving = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
-    private readonly SemaphoreSlim _due = new(0);
+    private readonly SemaphoreSlim _heartbeatSignal = new(0);
     private readonly ILogger _logger = cluster.Options.Logs.CreateLogger("Milena.Client.ShareConsumer");
     private volatile IReadOnlyCollection<string> _topics = [];
     private int _epoch;
 
     /// <summary>Whether the group may know this member. True from the first heartbeat on, even if its response has not arrived.</summary>
-    private bool _mayBelong;
+    private bool _mayBeRegistered;
     private Task _heartbeats = Task.CompletedTask;
 
     public void Subscribe(IReadOnlyCollection<string> topics)
@@ -30,10 +30,10 @@ internal sealed partial class ShareMember(
         _topics = topics;
         if (_heartbeats.IsCompleted)
         {
-            _heartbeats = SupervisedLoop.Ends(Fail).Start(SendHeartbeatsAsync, _leaving.Token);
+            _heartbeats = SupervisedLoop.Ends(HandleFatalError).Start(SendHeartbeatsAsync, _leaving.Token);
         }
 
-        _due.Release();
+        _heartbeatSignal.Release();
     }
 
     public async Task LeaveAsync(CancellationToken cancellation)
@@ -41,7 +41,7 @@ internal sealed partial class ShareMember(
         await _leaving.CancelAsync().ConfigureAwait(false);
         await _heartbeats.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var hasNotReachedCoordinator = _epoch == JoinEpoch && !coordinator.IsFound;
-        if (!_mayBelong || hasNotReachedCoordinator)
+        if (!_mayBeRegistered || hasNotReachedCoordinator)
         {
             return;
         }
@@ -76,7 +76,7 @@ internal sealed partial class ShareMember(
             try
             {
                 var topics = _topics;
-                _mayBelong = true;
+                _mayBeRegistered = true;
                 var request = CreateHeartbeatRequest(topics, haveTopicsChanged: !ReferenceEquals(reported, topics));
                 using var result = await coordinator.RequestAsync(ConnectionUse.Group, request, stopping).ConfigureAwait(false);
                 var response = result.Message;
@@ -97,7 +97,7 @@ internal sealed partial class ShareMember(
                 reported = topics;
                 attempt = 0;
                 interval = TimeSpan.FromMilliseconds(response.HeartbeatIntervalMs);
-                if (response.Assignment is { } assignment && !await TryAcceptAsync(assignment, stopping).ConfigureAwait(false))
+                if (response.Assignment is { } assignment && !await TryAcceptAssignmentAsync(assignment, stopping).ConfigureAwait(false))
                 {
                     // Join again, because the coordinator then sends the full assignment.
                     _epoch = JoinEpoch;
@@ -106,14 +106,14 @@ internal sealed partial class ShareMember(
             }
             catch (Exception e) when (Errors.IsLostConnection(e) || e is ClientException { IsRetriable: true })
             {
-                coordinator.Forget();
+                coordinator.MarkUnknown();
                 Retried(_logger, coordinator.Group, e.Message);
                 attempt++;
-                interval = cluster.Backoff.After(attempt);
+                interval = cluster.Backoff.GetDelay(attempt);
                 reported = null;
             }
 
-            await ((Task)_due.WaitAsync(interval, stopping)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await ((Task)_heartbeatSignal.WaitAsync(interval, stopping)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -132,10 +132,10 @@ internal sealed partial class ShareMember(
         };
     }
 
-    private void Fail(Exception error)
+    private void HandleFatalError(Exception error)
     {
         // Do not try to leave if the cluster has no share groups: that request would fail in the same way.
-        _mayBelong = error is not NotSupportedException;
+        _mayBeRegistered = error is not NotSupportedException;
         if (error is NotSupportedException)
         {
             error = new NotSupportedException("This cluster does not serve share groups (KIP-932).", error);
@@ -145,7 +145,7 @@ internal sealed partial class ShareMember(
     }
 
     /// <returns>False when the coordinator knows a topic that this client does not know yet.</returns>
-    private async Task<bool> TryAcceptAsync(ShareGroupHeartbeatResponse.AssignmentStruct assignment, CancellationToken stopping)
+    private async Task<bool> TryAcceptAssignmentAsync(ShareGroupHeartbeatResponse.AssignmentStruct assignment, CancellationToken stopping)
     {
         for (var attempt = 0; attempt < 2; attempt++)
         {

@@ -18,11 +18,11 @@ internal sealed class ShareReader : IAsyncDisposable
     private readonly ShareMember _member;
     private readonly CancellationTokenSource _closing;
     private readonly ConcurrentQueue<AcquiredRecords> _ready = new();
-    private readonly SemaphoreSlim _news = new(0);
+    private readonly SemaphoreSlim _readerSignal = new(0);
     private readonly Lock _gate = new();
     private readonly Dictionary<int, ShareLane> _lanes = [];
     private IReadOnlyCollection<SharePartitionKey> _partitions = [];
-    private Task _moving = Task.CompletedTask;
+    private Task _leaderRefresh = Task.CompletedTask;
     private volatile Exception? _failure;
     private ClientException? _partitionFailure;
     private volatile bool _isDisposed;
@@ -34,7 +34,7 @@ internal sealed class ShareReader : IAsyncDisposable
         _options = options;
         _lane = cluster.OpenLane();
         _closing = CancellationTokenSource.CreateLinkedTokenSource(cluster.Closing);
-        _member = new ShareMember(cluster, new CoordinatorConnection(cluster, group, _lane), _memberId, options.Rack, Assign, Fail);
+        _member = new ShareMember(cluster, new CoordinatorConnection(cluster, group, _lane), _memberId, options.Rack, ApplyAssignment, ReportFatalError);
     }
 
     public IReadOnlyCollection<TopicPartition> Assignment
@@ -52,7 +52,7 @@ internal sealed class ShareReader : IAsyncDisposable
     {
         ObjectDisposedException.ThrowIf(_isDisposed, typeof(ShareConsumer<,>));
         ArgumentOutOfRangeException.ThrowIfZero(topics.Count);
-        _cluster.Use(topics);
+        _cluster.TrackTopics(topics);
         _failure = null;
         _member.Subscribe([.. topics]);
     }
@@ -62,7 +62,7 @@ internal sealed class ShareReader : IAsyncDisposable
     {
         while (_ready.TryDequeue(out var records))
         {
-            if (!records.IsOver(_cluster.Options.Time))
+            if (!records.IsExpired(_cluster.Options.Time))
             {
                 return records;
             }
@@ -88,13 +88,13 @@ internal sealed class ShareReader : IAsyncDisposable
             throw partitionFailure;
         }
 
-        await _news.WaitAsync(cancellation).ConfigureAwait(false);
+        await _readerSignal.WaitAsync(cancellation).ConfigureAwait(false);
     }
 
     /// <returns>Why an acknowledgement since the last flush was lost; None if all are confirmed.</returns>
     public async Task<ErrorCode> FlushAsync(CancellationToken cancellation)
     {
-        var lanes = Lanes();
+        var lanes = SnapshotLanes();
         await Task.WhenAll(lanes.Select(lane => lane.FlushAsync())).WaitAsync(cancellation).ConfigureAwait(false);
         var errors = lanes.ConvertAll(lane => lane.TakeError());
         return errors.Find(error => error != ErrorCode.None);
@@ -110,7 +110,7 @@ internal sealed class ShareReader : IAsyncDisposable
         _isDisposed = true;
         await _closing.CancelAsync().ConfigureAwait(false);
         using var timeout = new CancellationTokenSource(_cluster.Options.RequestTimeout, _cluster.Options.Time);
-        await Task.WhenAll(Lanes().Select(lane => lane.CloseAsync(timeout.Token))).ConfigureAwait(false);
+        await Task.WhenAll(SnapshotLanes().Select(lane => lane.CloseAsync(timeout.Token))).ConfigureAwait(false);
         await _member.LeaveAsync(timeout.Token).ConfigureAwait(false);
         while (_ready.TryDequeue(out var records))
         {
@@ -118,10 +118,10 @@ internal sealed class ShareReader : IAsyncDisposable
         }
 
         await _cluster.CloseLaneAsync(_lane).ConfigureAwait(false);
-        _news.Release();
+        _readerSignal.Release();
     }
 
-    private List<ShareLane> Lanes()
+    private List<ShareLane> SnapshotLanes()
     {
         lock (_gate)
         {
@@ -129,18 +129,18 @@ internal sealed class ShareReader : IAsyncDisposable
         }
     }
 
-    private void Assign(IReadOnlyCollection<SharePartitionKey> partitions)
+    private void ApplyAssignment(IReadOnlyCollection<SharePartitionKey> partitions)
     {
         lock (_gate)
         {
             _partitions = partitions;
         }
 
-        Distribute();
+        DistributePartitionsToLeaders();
     }
 
     /// <summary>Gives each partition to the lane of its leader.</summary>
-    private void Distribute()
+    private void DistributePartitionsToLeaders()
     {
         var view = _cluster.View;
         lock (_gate)
@@ -153,16 +153,16 @@ internal sealed class ShareReader : IAsyncDisposable
             {
                 if (!_lanes.TryGetValue(broker, out var lane))
                 {
-                    lane = new ShareLane(_cluster, _group, _memberId, broker, _options, _lane, Add, Moved, Fail, FailOnce, _closing.Token);
+                    lane = new ShareLane(_cluster, _group, _memberId, broker, _options, _lane, EnqueueRecords, RequestLeaderRefresh, ReportFatalError, ReportPartitionError, _closing.Token);
                     _lanes.Add(broker, lane);
                 }
 
-                lane.Want(partitionsByLeader[broker]);
+                lane.SetPartitions(partitionsByLeader[broker]);
             }
 
             if (partitionsByLeader[NoLeader].Any() && !_closing.IsCancellationRequested)
             {
-                Moved();
+                RequestLeaderRefresh();
             }
         }
     }
@@ -171,22 +171,22 @@ internal sealed class ShareReader : IAsyncDisposable
         view.Topics.GetValueOrDefault(partition.Topic)?.Find(partition.Partition)?.Leader ?? NoLeader;
 
     /// <summary>Starts a metadata refresh, unless one is running.</summary>
-    private void Moved()
+    private void RequestLeaderRefresh()
     {
         lock (_gate)
         {
-            if (_moving.IsCompleted)
+            if (_leaderRefresh.IsCompleted)
             {
-                _moving = Task.Run(FollowAsync);
+                _leaderRefresh = Task.Run(RefreshLeadersAsync);
             }
         }
     }
 
-    private async Task FollowAsync()
+    private async Task RefreshLeadersAsync()
     {
         try
         {
-            await Task.Delay(_cluster.Backoff.After(1), _cluster.Options.Time, _closing.Token).ConfigureAwait(false);
+            await Task.Delay(_cluster.Backoff.GetDelay(1), _cluster.Options.Time, _closing.Token).ConfigureAwait(false);
             await _cluster.RefreshAsync(_closing.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is ClientException or OperationCanceledException or ObjectDisposedException)
@@ -196,32 +196,32 @@ internal sealed class ShareReader : IAsyncDisposable
 
         lock (_gate)
         {
-            _moving = Task.CompletedTask;
+            _leaderRefresh = Task.CompletedTask;
         }
 
         if (!_closing.IsCancellationRequested)
         {
-            Distribute();
+            DistributePartitionsToLeaders();
         }
     }
 
-    private void Add(AcquiredRecords records)
+    private void EnqueueRecords(AcquiredRecords records)
     {
         _ready.Enqueue(records);
-        _news.Release();
+        _readerSignal.Release();
     }
 
-    private void FailOnce(ClientException failure)
+    private void ReportPartitionError(ClientException failure)
     {
         if (Interlocked.Exchange(ref _partitionFailure, failure) is null)
         {
-            _news.Release();
+            _readerSignal.Release();
         }
     }
 
-    private void Fail(Exception failure)
+    private void ReportFatalError(Exception failure)
     {
         _failure = failure;
-        _news.Release();
+        _readerSignal.Release();
     }
 }

@@ -9,7 +9,7 @@ public sealed class Transaction : IAsyncDisposable
 {
     private readonly Producer _producer;
     private readonly TransactionalId _id;
-    private readonly long _begun = Stopwatch.GetTimestamp();
+    private readonly long _startedAt = Stopwatch.GetTimestamp();
 
     internal Transaction(Producer producer, TransactionalId id)
     {
@@ -32,13 +32,13 @@ public sealed class Transaction : IAsyncDisposable
     /// </exception>
     public Task AddPositionsAsync<TKey, TValue>(Consumer<TKey, TValue> consumer, CancellationToken cancellation = default)
     {
-        _id.Check(this);
+        _id.ThrowIfEnded(this);
         if (consumer.GroupMetadata is null)
         {
             throw new InvalidOperationException("The consumer has no group to commit offsets for.");
         }
 
-        return consumer.AddToTransactionAsync(_id, this, _begun, cancellation);
+        return consumer.AddToTransactionAsync(_id, this, _startedAt, cancellation);
     }
 
     /// <summary>
@@ -53,7 +53,7 @@ public sealed class Transaction : IAsyncDisposable
     public Task AddPositionsAsync<TKey, TValue>(
         Consumer<TKey, TValue> consumer, IReadOnlyDictionary<TopicPartition, CommittedOffset> positions, CancellationToken cancellation = default)
     {
-        _id.Check(this);
+        _id.ThrowIfEnded(this);
         return consumer.AddToTransactionAsync(_id, this, positions, cancellation);
     }
 
@@ -114,7 +114,7 @@ public sealed class Transaction : IAsyncDisposable
             }
             catch (ClientException e)
             {
-                _id.Forget(this, e);
+                _id.AbandonTransaction(this, e);
             }
         }
     }

@@ -8,20 +8,20 @@ namespace Milena.Client;
 internal sealed partial class TransactionalId(ClusterLink cluster, string name, TimeSpan timeout) : IDisposable
 {
     private const string Feature = "transaction.version";
-    private const short WithEpochs = 2;
-    private const string HasEnded = "The transaction has ended.";
+    private const short MinFeatureLevel = 2;
+    private const string TransactionEndedMessage = "The transaction has ended.";
 
     private readonly CoordinatorConnection _coordinator = new(cluster, name, lane: 0, CoordinatorKind.Transaction);
     private readonly ILogger _logger = cluster.Options.Logs.CreateLogger("Milena.Client.Producer");
     private readonly SemaphoreSlim _mutex = new(1);
     private readonly Lock _lock = new();
     private (long Id, short Epoch)? _identity;
-    private Transaction? _open;
+    private Transaction? _openTransaction;
 
     /// <summary>
     /// Whether the coordinator could not be informed of a transaction's end. The next transaction then initializes the producer id again.
     /// </summary>
-    private bool _isUncertain;
+    private bool _needsReinitialization;
 
     /// <summary>
     /// The outcomes that were requested for the open transaction (true for commit). A request without a response may still have taken effect.
@@ -29,10 +29,10 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     private readonly HashSet<bool> _requestedOutcomes = [];
 
     /// <summary>Why the open transaction can only be aborted.</summary>
-    private ClientException? _failure;
+    private ClientException? _abortableError;
 
     /// <summary>Why the producer can do nothing more.</summary>
-    private ClientException? _lost;
+    private ClientException? _fatalError;
     private bool _hasContent;
 
     /// <summary>Whether the open transaction accepts no more records or offsets.</summary>
@@ -49,7 +49,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         {
             lock (_lock)
             {
-                return _open is null ? null : _identity;
+                return _openTransaction is null ? null : _identity;
             }
         }
     }
@@ -61,7 +61,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         {
             lock (_lock)
             {
-                return _open;
+                return _openTransaction;
             }
         }
     }
@@ -74,20 +74,20 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         {
             lock (_lock)
             {
-                ThrowIfLost();
-                if (_open is not null)
+                ThrowIfFatalError();
+                if (_openTransaction is not null)
                 {
                     throw new InvalidOperationException($"The last transaction of '{name}' is still open: a producer has one at a time.");
                 }
             }
 
-            if (_identity is null || _isUncertain)
+            if (_identity is null || _needsReinitialization)
             {
-                var identity = await TakeOverAsync(cancellation).ConfigureAwait(false);
+                var identity = await InitProducerIdAsync(cancellation).ConfigureAwait(false);
                 lock (_lock)
                 {
                     _identity = identity;
-                    _isUncertain = false;
+                    _needsReinitialization = false;
                 }
             }
 
@@ -99,12 +99,12 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             _requestedOutcomes.Clear();
             lock (_lock)
             {
-                _failure = null;
+                _abortableError = null;
                 _hasContent = false;
                 _isEnding = false;
                 _isDropping = false;
-                _open = new Transaction(producer, this);
-                return _open;
+                _openTransaction = new Transaction(producer, this);
+                return _openTransaction;
             }
         }
         finally
@@ -116,12 +116,12 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     /// <summary>Takes a record into the open transaction.</summary>
     /// <exception cref="InvalidOperationException">There is none.</exception>
     /// <exception cref="ClientException">It can only be aborted.</exception>
-    public void Join()
+    public void EnlistWrite()
     {
         lock (_lock)
         {
-            ThrowIfLost();
-            if (_open is null)
+            ThrowIfFatalError();
+            if (_openTransaction is null)
             {
                 throw new InvalidOperationException(
                     $"A producer with a transactional id sends within transactions only: begin one with {nameof(Producer.BeginTransactionAsync)}.");
@@ -132,7 +132,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
                 throw new InvalidOperationException($"The transaction of '{name}' is being ended, and takes nothing more.");
             }
 
-            ThrowIfFailed();
+            ThrowIfAbortableError();
             _hasContent = true;
         }
     }
@@ -143,10 +143,10 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         var failure = reason as ClientException ?? new ClientException(ErrorCode.TransactionAbortable, reason.Message, reason);
         lock (_lock)
         {
-            _failure ??= failure;
+            _abortableError ??= failure;
             if (failure.Code == ErrorCode.ProducerFenced)
             {
-                _lost ??= failure;
+                _fatalError ??= failure;
             }
         }
     }
@@ -154,11 +154,11 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     public bool IsOpen(Transaction transaction) => Open == transaction;
 
     /// <exception cref="InvalidOperationException">The transaction has ended.</exception>
-    public void Check(Transaction transaction)
+    public void ThrowIfEnded(Transaction transaction)
     {
         if (!IsOpen(transaction))
         {
-            throw new InvalidOperationException(HasEnded);
+            throw new InvalidOperationException(TransactionEndedMessage);
         }
     }
 
@@ -166,7 +166,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     {
         lock (_lock)
         {
-            Check(transaction);
+            ThrowIfEnded(transaction);
             _isEnding = true;
         }
     }
@@ -175,26 +175,26 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     {
         lock (_lock)
         {
-            Check(transaction);
+            ThrowIfEnded(transaction);
             _isEnding = true;
             _isDropping = true;
         }
     }
 
     /// <summary>Abandons a transaction whose end could not be sent to the coordinator.</summary>
-    public void Forget(Transaction transaction, ClientException reason)
+    public void AbandonTransaction(Transaction transaction, ClientException reason)
     {
         lock (_lock)
         {
-            if (_open != transaction)
+            if (_openTransaction != transaction)
             {
                 return;
             }
 
             // The next transaction initializes the producer id again, which aborts this one. The coordinator refuses if another
             // producer has the id by then.
-            _open = null;
-            _isUncertain = true;
+            _openTransaction = null;
+            _needsReinitialization = true;
         }
 
         NotAborted(_logger, name, reason.Message);
@@ -221,14 +221,14 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         Transaction transaction, Func<ConsumerGroupMetadata> place, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets,
         CancellationToken cancellation)
     {
-        Check(transaction);
-        Join();
-        var identity = Identity ?? throw new InvalidOperationException(HasEnded);
+        ThrowIfEnded(transaction);
+        EnlistWrite();
+        var identity = Identity ?? throw new InvalidOperationException(TransactionEndedMessage);
         var coordinator = new CoordinatorConnection(cluster, place().Group, lane: 0);
         await coordinator.RetryAsync(
             async () =>
             {
-                var request = RequestOf(place(), identity, offsets);
+                var request = CreateOffsetCommitRequest(place(), identity, offsets);
                 using var response = await coordinator.RequestAsync(ConnectionUse.Group, request, cancellation).ConfigureAwait(false);
                 var rejected = response.Message.Topics.SelectMany(topic => topic.Partitions)
                     .FirstOrDefault(partition => partition.ErrorCode != ErrorCode.None);
@@ -249,15 +249,15 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
         await _mutex.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
-            Check(transaction);
+            ThrowIfEnded(transaction);
             bool hasContent;
             (long Id, short Epoch) identity;
             lock (_lock)
             {
-                ThrowIfLost();
+                ThrowIfFatalError();
                 if (commit)
                 {
-                    ThrowIfFailed();
+                    ThrowIfAbortableError();
                 }
 
                 hasContent = _hasContent;
@@ -269,13 +269,13 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             var isCommitted = commit;
             if (hasContent)
             {
-                (nextIdentity, isCommitted) = await SettleAsync(identity, commit, cancellation).ConfigureAwait(false);
+                (nextIdentity, isCommitted) = await ResolveOutcomeAsync(identity, commit, cancellation).ConfigureAwait(false);
             }
 
             lock (_lock)
             {
                 _identity = nextIdentity;
-                _open = null;
+                _openTransaction = null;
                 _isDropping = true;
             }
 
@@ -286,11 +286,11 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
                     ErrorCode.InvalidTxnState, $"The transaction of '{name}' was {end} by an earlier call that got no response.");
             }
         }
-        catch (ClientException e) when (IsTakenOver(e.Code) && IsOpen(transaction))
+        catch (ClientException e) when (IsFatalError(e.Code) && IsOpen(transaction))
         {
             lock (_lock)
             {
-                _lost ??= e;
+                _fatalError ??= e;
             }
 
             throw;
@@ -303,7 +303,7 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
 
     public void Dispose() => _mutex.Dispose();
 
-    private static TxnOffsetCommitRequest.TxnOffsetCommitRequestTopic TopicOf(
+    private static TxnOffsetCommitRequest.TxnOffsetCommitRequestTopic ToOffsetCommitTopic(
         IGrouping<string, KeyValuePair<TopicPartition, CommittedOffset>> topic)
     {
         var partitions = topic.Select(pair => new TxnOffsetCommitRequest.TxnOffsetCommitRequestPartition
@@ -317,11 +317,11 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
     }
 
     /// <summary>Another producer has the transactional id now, or the coordinator has forgotten it.</summary>
-    private static bool IsTakenOver(ErrorCode code) =>
+    private static bool IsFatalError(ErrorCode code) =>
         code is ErrorCode.ProducerFenced or ErrorCode.InvalidProducerEpoch or ErrorCode.InvalidProducerIdMapping or ErrorCode.InvalidTxnState
         or ErrorCode.TransactionalIdAuthorizationFailed;
 
-    private TxnOffsetCommitRequest RequestOf(
+    private TxnOffsetCommitRequest CreateOffsetCommitRequest(
         ConsumerGroupMetadata group, (long Id, short Epoch) identity, IReadOnlyDictionary<TopicPartition, CommittedOffset> offsets) => new()
         {
             TransactionalId = name,
@@ -331,10 +331,10 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             GenerationId = group.Generation,
             MemberId = group.MemberId,
             GroupInstanceId = group.InstanceId,
-            Topics = [.. offsets.GroupBy(offset => offset.Key.Topic).Select(TopicOf)],
+            Topics = [.. offsets.GroupBy(offset => offset.Key.Topic).Select(ToOffsetCommitTopic)],
         };
 
-    private async Task CheckFeatureAsync(CancellationToken cancellation)
+    private async Task RequireTransactionVersionAsync(CancellationToken cancellation)
     {
         var features = new ApiVersionsRequest
         {
@@ -342,18 +342,18 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             ClientSoftwareVersion = typeof(TransactionalId).Assembly.GetName().Version!.ToString(3)
         };
         using var response = await cluster.QueryAnyAsync<ApiVersionsResponse>(ApiKey.ApiVersions, features, cancellation).ConfigureAwait(false);
-        if (response.Message.FinalizedFeatures.Find(feature => feature.Name == Feature) is not { MaxVersionLevel: >= WithEpochs })
+        if (response.Message.FinalizedFeatures.Find(feature => feature.Name == Feature) is not { MaxVersionLevel: >= MinFeatureLevel })
         {
             throw new ClientException(ErrorCode.UnsupportedVersion,
-                $"Transactions of this client need a cluster with {Feature} {WithEpochs} or higher: Milena, or Apache Kafka from 4.0 on.");
+                $"Transactions of this client need a cluster with {Feature} {MinFeatureLevel} or higher: Milena, or Apache Kafka from 4.0 on.");
         }
     }
 
-    private Task<(long Id, short Epoch)> TakeOverAsync(CancellationToken cancellation) =>
+    private Task<(long Id, short Epoch)> InitProducerIdAsync(CancellationToken cancellation) =>
         _coordinator.RetryAsync(
             async () =>
             {
-                await CheckFeatureAsync(cancellation).ConfigureAwait(false);
+                await RequireTransactionVersionAsync(cancellation).ConfigureAwait(false);
                 var request = new InitProducerIdRequest
                 {
                     TransactionalId = name,
@@ -373,26 +373,26 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             cancellation);
 
     /// <returns>The producer id and epoch for the next transaction, and how this one has ended.</returns>
-    private async Task<((long Id, short Epoch) Next, bool IsCommitted)> SettleAsync(
+    private async Task<((long Id, short Epoch) Next, bool IsCommitted)> ResolveOutcomeAsync(
         (long Id, short Epoch) identity, bool commit, CancellationToken cancellation)
     {
         _requestedOutcomes.Add(commit);
         try
         {
-            var next = await ReportEndAsync(identity, commit, cancellation).ConfigureAwait(false);
+            var next = await SendEndTxnAsync(identity, commit, cancellation).ConfigureAwait(false);
             return (next, IsCommitted: commit);
         }
-        catch (ClientException e) when (IsTakenOver(e.Code) && _requestedOutcomes.Contains(!commit))
+        catch (ClientException e) when (IsFatalError(e.Code) && _requestedOutcomes.Contains(!commit))
         {
             // The coordinator gives the same error if it has executed the earlier request with the opposite outcome. Repeating that
             // request then succeeds.
-            var next = await ReportEndAsync(identity, !commit, cancellation).ConfigureAwait(false);
+            var next = await SendEndTxnAsync(identity, !commit, cancellation).ConfigureAwait(false);
             return (next, IsCommitted: !commit);
         }
     }
 
     /// <returns>The producer id and epoch for the next transaction.</returns>
-    private Task<(long Id, short Epoch)> ReportEndAsync((long Id, short Epoch) identity, bool commit, CancellationToken cancellation)
+    private Task<(long Id, short Epoch)> SendEndTxnAsync((long Id, short Epoch) identity, bool commit, CancellationToken cancellation)
     {
         var request = new EndTxnRequest { TransactionalId = name, ProducerId = identity.Id, ProducerEpoch = identity.Epoch, Committed = commit };
         return _coordinator.RetryAsync(
@@ -411,17 +411,17 @@ internal sealed partial class TransactionalId(ClusterLink cluster, string name, 
             cancellation);
     }
 
-    private void ThrowIfLost()
+    private void ThrowIfFatalError()
     {
-        if (_lost is { } error)
+        if (_fatalError is { } error)
         {
             throw new ClientException(error.Code, $"This producer can send nothing more as '{name}': {error.Message}", error);
         }
     }
 
-    private void ThrowIfFailed()
+    private void ThrowIfAbortableError()
     {
-        if (_failure is { } failure)
+        if (_abortableError is { } failure)
         {
             // Use a code that is not retriable, even if the original error was.
             throw new ClientException(ErrorCode.TransactionAbortable, $"The transaction of '{name}' can only be aborted: {failure.Message}", failure);
