@@ -8,7 +8,7 @@ namespace Milena.Commands;
 public static class SafeText
 {
     /// <summary>Control characters, and those that change the direction of what follows.</summary>
-    private static readonly SearchValues<char> Unsafe = SearchValues.Create(
+    private static readonly SearchValues<char> UnsafeCharacters = SearchValues.Create(
         [
             .. Enumerable.Range(0, 0xA0).Select(code => (char)code).Where(char.IsControl),
             '\u061C',
@@ -25,7 +25,7 @@ public static class SafeText
 
     private static string Escape(string text, string allowed)
     {
-        if (!text.AsSpan().ContainsAny(Unsafe))
+        if (!text.AsSpan().ContainsAny(UnsafeCharacters))
         {
             return text;
         }
@@ -33,7 +33,7 @@ public static class SafeText
         var escaped = new StringBuilder(text.Length + 16);
         foreach (var character in text)
         {
-            if (!Unsafe.Contains(character) || allowed.Contains(character))
+            if (!UnsafeCharacters.Contains(character) || allowed.Contains(character))
             {
                 escaped.Append(character);
                 continue;

@@ -14,28 +14,28 @@ public static class SecretFile
         {
             foreach (var (path, text) in texts)
             {
-                await WriteUnfinishedAsync(Unfinished(path), text);
+                await WriteOwnerOnlyFileAsync(GetTemporaryPath(path), text);
             }
 
             foreach (var path in texts.Select(text => text.Key))
             {
-                File.Move(Unfinished(path), path, overwrite: true);
+                File.Move(GetTemporaryPath(path), path, overwrite: true);
             }
         }
         catch
         {
             foreach (var path in texts.Select(text => text.Key))
             {
-                File.Delete(Unfinished(path));
+                File.Delete(GetTemporaryPath(path));
             }
 
             throw;
         }
     }
 
-    private static string Unfinished(string path) => $"{path}.new";
+    private static string GetTemporaryPath(string path) => $"{path}.new";
 
-    private static async Task WriteUnfinishedAsync(string path, string text)
+    private static async Task WriteOwnerOnlyFileAsync(string path, string text)
     {
         var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
         if (!OperatingSystem.IsWindows())

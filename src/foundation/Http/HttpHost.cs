@@ -36,7 +36,7 @@ public sealed partial class HttpHost : IAsyncDisposable
     private readonly WebApplication _application;
     private readonly HttpApi _api;
     private readonly ILogger _logger;
-    private readonly FixedWindowRateLimiter? _rate;
+    private readonly FixedWindowRateLimiter? _rateLimiter;
 
     private HttpHost(WebApplication application, HttpApi api, HttpLimits limits, ILogger logger)
     {
@@ -46,7 +46,7 @@ public sealed partial class HttpHost : IAsyncDisposable
         if (limits.RequestsPerSecond is { } max)
         {
             var options = new FixedWindowRateLimiterOptions { PermitLimit = max, Window = TimeSpan.FromSeconds(1) };
-            _rate = new FixedWindowRateLimiter(options);
+            _rateLimiter = new FixedWindowRateLimiter(options);
         }
     }
 
@@ -88,7 +88,7 @@ public sealed partial class HttpHost : IAsyncDisposable
     {
         await _application.StopAsync();
         await _application.DisposeAsync();
-        _rate?.Dispose();
+        _rateLimiter?.Dispose();
     }
 
     /// <param name="sockets">Kestrel closes them when it stops.</param>
@@ -127,7 +127,7 @@ public sealed partial class HttpHost : IAsyncDisposable
             options.AllowAlternateSchemes = api.HasHttp2 && security?.Tls is null;
             foreach (var socket in sockets)
             {
-                options.Listen(socket.LocalEndPoint!, endPoint => UseProtocols(HoldUntil(ready, endPoint), api, security));
+                options.Listen(socket.LocalEndPoint!, endPoint => UseProtocols(DelayConnectionsUntil(ready, endPoint), api, security));
             }
         });
         builder.Services.Configure<SocketTransportOptions>(
@@ -168,13 +168,13 @@ public sealed partial class HttpHost : IAsyncDisposable
         });
         if (!api.IsOfBroker)
         {
-            application.Use(next => InlineOr(context => RunAsServiceAsync(context, next, api, limits)));
+            application.Use(next => PreferInlineHandler(context => RunAsServiceAsync(context, next, api, limits)));
         }
 
         api.Pages?.Use(application);
     }
 
-    private static RequestDelegate InlineOr(RequestDelegate runAsService) => context =>
+    private static RequestDelegate PreferInlineHandler(RequestDelegate runAsService) => context =>
     {
         var inline = context.GetEndpoint()?.Metadata.GetMetadata<InlineHandler>();
         return inline is null ? runAsService(context) : inline.RespondAsync(context, runAsService);
@@ -198,7 +198,7 @@ public sealed partial class HttpHost : IAsyncDisposable
         }
         catch (MemoryLimitException e)
         {
-            throw RequestMemory.RejectionOf(e);
+            throw RequestMemory.CreateRejection(e);
         }
     }
 
@@ -213,7 +213,7 @@ public sealed partial class HttpHost : IAsyncDisposable
         return Task.CompletedTask;
     }
 
-    private static ListenOptions HoldUntil(Task? ready, ListenOptions endPoint)
+    private static ListenOptions DelayConnectionsUntil(Task? ready, ListenOptions endPoint)
     {
         if (ready is not null)
         {
@@ -255,7 +255,7 @@ public sealed partial class HttpHost : IAsyncDisposable
         context.Features.Get<IHttpMetricsTagsFeature>()?.Tags.Add(new("api", _api.Name));
         try
         {
-            using var lease = _rate?.AttemptAcquire();
+            using var lease = _rateLimiter?.AttemptAcquire();
             if (lease is { IsAcquired: false })
             {
                 throw new RejectedException(

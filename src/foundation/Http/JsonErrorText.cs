@@ -36,18 +36,18 @@ public static class JsonErrorText
             return $"{place} holds half a surrogate pair, which is no character";
         }
 
-        if (Find(type, path) is not { } expected)
+        if (FindTypeAtPath(type, path) is not { } expected)
         {
             return $"{place} is not allowed";
         }
 
-        return $"{place} must be {Describe(expected)}";
+        return $"{place} must be {DescribeType(expected)}";
     }
 
     /// <summary>The type that the path leads to; null if the path does not exist in the types.</summary>
-    private static JsonTypeInfo? Find(JsonTypeInfo type, string path)
+    private static JsonTypeInfo? FindTypeAtPath(JsonTypeInfo type, string path)
     {
-        foreach (var name in Split(path))
+        foreach (var name in SplitPath(path))
         {
             var next = type.Kind switch
             {
@@ -67,7 +67,7 @@ public static class JsonErrorText
     }
 
     /// <summary>The steps of a path such as <c>$.references[0]['odd name']</c>.</summary>
-    private static IEnumerable<string> Split(string path)
+    private static IEnumerable<string> SplitPath(string path)
     {
         var step = new StringBuilder();
         var isQuoted = false;
@@ -97,7 +97,7 @@ public static class JsonErrorText
         }
     }
 
-    private static string Describe(JsonTypeInfo expected)
+    private static string DescribeType(JsonTypeInfo expected)
     {
         var type = Nullable.GetUnderlyingType(expected.Type) ?? expected.Type;
         return expected.Kind switch

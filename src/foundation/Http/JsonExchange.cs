@@ -50,7 +50,7 @@ public static class JsonExchange
     {
         var response = context.Response;
         response.StatusCode = status;
-        response.ContentType = MediaTypeOf(context);
+        response.ContentType = GetResponseMediaType(context);
         response.ContentLength = json.Length;
         return response.Body.WriteAsync(json, context.RequestAborted).AsTask();
     }
@@ -58,7 +58,7 @@ public static class JsonExchange
     /// <summary>Begins a response that is sent in pieces. Errors can no longer be reported after this call.</summary>
     public static Stream BeginResponse(this HttpContext context)
     {
-        context.Response.ContentType = MediaTypeOf(context);
+        context.Response.ContentType = GetResponseMediaType(context);
         return context.Response.Body;
     }
 
@@ -69,15 +69,15 @@ public static class JsonExchange
     /// <returns>False where the client accepts none of them. The response's type is then as before.</returns>
     public static bool TryRespondIn(this HttpContext context, IReadOnlyList<string> mediaTypes)
     {
-        var chosen = Choose(context.Request.Headers.Accept.ToString(), mediaTypes);
-        context.Features.Set(new ResponseType(chosen ?? MediaTypeOf(context)));
+        var chosen = ChooseMediaType(context.Request.Headers.Accept.ToString(), mediaTypes);
+        context.Features.Set(new ResponseType(chosen ?? GetResponseMediaType(context)));
         return chosen is not null;
     }
 
     internal static Task WriteErrorAsync(HttpContext context, int status, int errorCode, string message)
     {
         // Errors are always JSON, even if the response would have had another type, such as an event stream.
-        if (!MediaTypeOf(context).EndsWith("json", StringComparison.Ordinal))
+        if (!GetResponseMediaType(context).EndsWith("json", StringComparison.Ordinal))
         {
             context.Features.Set<ResponseType>(null);
         }
@@ -95,7 +95,7 @@ public static class JsonExchange
         }
 
         var request = context.Request;
-        var chosen = ChooseCached(request.Headers.Accept.ToString(), mediaTypes);
+        var chosen = ChooseMediaTypeCached(request.Headers.Accept.ToString(), mediaTypes);
         context.Features.Set(new ResponseType(chosen ?? mediaTypes[0]));
         if (!mayReject)
         {
@@ -130,13 +130,13 @@ public static class JsonExchange
             return false;
         }
 
-        return Knows(mediaTypes, type)
+        return ContainsMediaType(mediaTypes, type)
             || type.MediaType.Equals("application/octet-stream", StringComparison.OrdinalIgnoreCase);
     }
 
-    private static string MediaTypeOf(HttpContext context) => context.Features.Get<ResponseType>()?.MediaType ?? "application/json";
+    private static string GetResponseMediaType(HttpContext context) => context.Features.Get<ResponseType>()?.MediaType ?? "application/json";
 
-    private static string? ChooseCached(string accept, IReadOnlyList<string> mediaTypes)
+    private static string? ChooseMediaTypeCached(string accept, IReadOnlyList<string> mediaTypes)
     {
         if (mediaTypes.Contains(accept))
         {
@@ -145,14 +145,14 @@ public static class JsonExchange
 
         if (!Choices.TryGet((accept, mediaTypes), out var chosen))
         {
-            chosen = Choose(accept, mediaTypes);
+            chosen = ChooseMediaType(accept, mediaTypes);
             Choices.Add((accept, mediaTypes), chosen, CharsPerChoice + accept.Length);
         }
 
         return chosen;
     }
 
-    private static string? Choose(string accept, IReadOnlyList<string> mediaTypes)
+    private static string? ChooseMediaType(string accept, IReadOnlyList<string> mediaTypes)
     {
         if (!MediaTypeHeaderValue.TryParseList([accept], out var ranges))
         {
@@ -164,7 +164,7 @@ public static class JsonExchange
         var bestWeight = 0d;
         foreach (var type in mediaTypes)
         {
-            var weight = WeightOf(new MediaTypeHeaderValue(type), ranges);
+            var weight = GetWeight(new MediaTypeHeaderValue(type), ranges);
             if (weight > bestWeight)
             {
                 chosen = type;
@@ -176,8 +176,8 @@ public static class JsonExchange
     }
 
     /// <summary>The weight of the most specific range that includes the type.</summary>
-    private static double WeightOf(MediaTypeHeaderValue type, IList<MediaTypeHeaderValue> ranges) =>
-        ranges.Where(range => Includes(range, type))
+    private static double GetWeight(MediaTypeHeaderValue type, IList<MediaTypeHeaderValue> ranges) =>
+        ranges.Where(range => RangeIncludesType(range, type))
             .OrderBy(CountWildcards)
             .Select(range => range.Quality ?? 1)
             .FirstOrDefault();
@@ -190,7 +190,7 @@ public static class JsonExchange
     };
 
     // Do not use IsSubsetOf alone: for it, application/json includes every type that ends with +json.
-    private static bool Includes(MediaTypeHeaderValue range, MediaTypeHeaderValue type)
+    private static bool RangeIncludesType(MediaTypeHeaderValue range, MediaTypeHeaderValue type)
     {
         if (type.MediaType.Equals(range.MediaType, StringComparison.OrdinalIgnoreCase))
         {
@@ -201,7 +201,7 @@ public static class JsonExchange
         return hasWildcard && type.IsSubsetOf(new MediaTypeHeaderValue(range.MediaType));
     }
 
-    private static bool Knows(IReadOnlyList<string> mediaTypes, MediaTypeHeaderValue type) =>
+    private static bool ContainsMediaType(IReadOnlyList<string> mediaTypes, MediaTypeHeaderValue type) =>
         mediaTypes.Any(known => type.MediaType.Equals(known, StringComparison.OrdinalIgnoreCase));
 
     private sealed record ResponseType(string MediaType);

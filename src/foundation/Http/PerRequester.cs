@@ -18,10 +18,10 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
     /// </summary>
     private static readonly TimeSpan MaxIdleAmongMany = TimeSpan.FromSeconds(5);
 
-    private const int Many = 100;
+    private const int ManyEntries = 100;
 
     private readonly Lock _gate = new();
-    private readonly Dictionary<Requester, CacheEntry> _kept = [];
+    private readonly Dictionary<Requester, CacheEntry> _entries = [];
     private bool _isDisposed;
 
     /// <returns>A share that the caller disposes when it is no longer needed.</returns>
@@ -31,10 +31,10 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
         lock (_gate)
         {
             ObjectDisposedException.ThrowIf(_isDisposed, this);
-            if (!_kept.TryGetValue(requester, out var entry))
+            if (!_entries.TryGetValue(requester, out var entry))
             {
                 entry = new CacheEntry(create(requester));
-                _kept[requester] = entry;
+                _entries[requester] = entry;
             }
 
             entry.Uses++;
@@ -51,8 +51,8 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
         lock (_gate)
         {
             _isDisposed = true;
-            entries = [.. _kept.Values];
-            _kept.Clear();
+            entries = [.. _entries.Values];
+            _entries.Clear();
             entries.ForEach(entry => entry.Expiry?.Dispose());
         }
 
@@ -62,20 +62,20 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
         }
     }
 
-    private void Return(Requester requester, CacheEntry entry)
+    private void ReleaseEntry(Requester requester, CacheEntry entry)
     {
         lock (_gate)
         {
             entry.Uses--;
             if (entry.Uses == 0 && !_isDisposed)
             {
-                var maxIdle = _kept.Count > Many ? MaxIdleAmongMany : MaxIdle;
-                entry.Expiry = time.CreateTimer(_ => Expire(requester, entry), null, maxIdle, Timeout.InfiniteTimeSpan);
+                var maxIdle = _entries.Count > ManyEntries ? MaxIdleAmongMany : MaxIdle;
+                entry.Expiry = time.CreateTimer(_ => EvictIfIdle(requester, entry), null, maxIdle, Timeout.InfiniteTimeSpan);
             }
         }
     }
 
-    private void Expire(Requester requester, CacheEntry entry)
+    private void EvictIfIdle(Requester requester, CacheEntry entry)
     {
         lock (_gate)
         {
@@ -86,7 +86,7 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
             }
 
             entry.Expiry.Dispose();
-            _kept.Remove(requester);
+            _entries.Remove(requester);
         }
 
         _ = Task.Run(async () => await entry.Value.DisposeAsync());
@@ -96,23 +96,23 @@ public sealed class PerRequester<T>(Func<Requester, T> create, TimeProvider time
     {
         private readonly PerRequester<T> _owner;
         private readonly Requester _requester;
-        private readonly CacheEntry _kept;
+        private readonly CacheEntry _entry;
         private bool _isReturned;
 
         internal Share(PerRequester<T> owner, Requester requester, CacheEntry entry)
         {
             _owner = owner;
             _requester = requester;
-            _kept = entry;
+            _entry = entry;
         }
 
-        public T Value => _kept.Value;
+        public T Value => _entry.Value;
 
         public void Dispose()
         {
             if (!Interlocked.Exchange(ref _isReturned, true))
             {
-                _owner.Return(_requester, _kept);
+                _owner.ReleaseEntry(_requester, _entry);
             }
         }
     }

@@ -21,7 +21,7 @@ public sealed class RequestMemory : IDisposable
 
     private readonly HttpContext _context;
     private readonly Stream _body;
-    private readonly MemoryReservation _held;
+    private readonly MemoryReservation _reservation;
     private long _largestItemBytes = FreeBytes;
 
     internal RequestMemory(HttpContext context, ServiceMemory budget)
@@ -29,7 +29,7 @@ public sealed class RequestMemory : IDisposable
         _context = context;
         _body = context.Request.Body;
         Budget = budget;
-        _held = budget.Open(Owner);
+        _reservation = budget.Open(Owner);
         context.Features.Set(this);
         var isSmallBody = context.Request.ContentLength is <= FreeBytes;
         if (!isSmallBody && context.Features.Get<IHttpRequestBodyDetectionFeature>() is { CanHaveBody: true })
@@ -47,11 +47,11 @@ public sealed class RequestMemory : IDisposable
     {
         var reservation = ServiceMemory.OfProcess.Open("The schema");
         var bytes = text.Length > FreeBytes ? (long)text.Length * BytesPerSchemaChar : 0;
-        Grow(reservation, bytes);
+        GrowOrReject(reservation, bytes);
         return reservation;
     }
 
-    public void Reserve(long bytes) => Grow(_held, bytes);
+    public void Reserve(long bytes) => GrowOrReject(_reservation, bytes);
 
     /// <summary>Allows a body of any size. Its handler keeps one item at a time, and calls <see cref="ReserveForItem"/>.</summary>
     public void AllowStreamedBody()
@@ -75,12 +75,12 @@ public sealed class RequestMemory : IDisposable
         }
     }
 
-    public void Dispose() => _held.Dispose();
+    public void Dispose() => _reservation.Dispose();
 
-    internal static RejectedException RejectionOf(MemoryLimitException e) =>
+    internal static RejectedException CreateRejection(MemoryLimitException e) =>
         new(e.IsRetriable ? StatusCodes.Status503ServiceUnavailable : StatusCodes.Status413PayloadTooLarge, e.Message, e);
 
-    private static void Grow(MemoryReservation reservation, long bytes)
+    private static void GrowOrReject(MemoryReservation reservation, long bytes)
     {
         try
         {
@@ -88,7 +88,7 @@ public sealed class RequestMemory : IDisposable
         }
         catch (MemoryLimitException e)
         {
-            throw RejectionOf(e);
+            throw CreateRejection(e);
         }
     }
 }

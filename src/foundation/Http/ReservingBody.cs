@@ -31,13 +31,13 @@ internal sealed class ReservingBody(Stream body, long? announcedBytes, RequestMe
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         var read = await body.ReadAsync(buffer, cancellationToken);
-        return Reserve(buffer.Span[..read]);
+        return ReserveForPiece(buffer.Span[..read]);
     }
 
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>
         ReadAsync(buffer.AsMemory(offset, count), cancellationToken).AsTask();
 
-    public override int Read(byte[] buffer, int offset, int count) => Reserve(buffer.AsSpan(offset, body.Read(buffer, offset, count)));
+    public override int Read(byte[] buffer, int offset, int count) => ReserveForPiece(buffer.AsSpan(offset, body.Read(buffer, offset, count)));
 
     public override void Flush() => body.Flush();
 
@@ -47,12 +47,12 @@ internal sealed class ReservingBody(Stream body, long? announcedBytes, RequestMe
 
     public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
-    private int Reserve(ReadOnlySpan<byte> piece)
+    private int ReserveForPiece(ReadOnlySpan<byte> piece)
     {
         var minRequiredBytes = (announcedBytes ?? 0) * RequestMemory.BytesPerByte;
         if (minRequiredBytes > memory.Budget.MaxBytes)
         {
-            throw RequestMemory.RejectionOf(new MemoryLimitException(RequestMemory.Owner, minRequiredBytes, memory.Budget.MaxBytes));
+            throw RequestMemory.CreateRejection(new MemoryLimitException(RequestMemory.Owner, minRequiredBytes, memory.Budget.MaxBytes));
         }
 
         _readBytes += piece.Length;

@@ -18,8 +18,8 @@ public sealed class Durations(TimeProvider time)
     /// <summary>A reading covers one to two such windows, provided that there is at least one reading per window.</summary>
     private static readonly TimeSpan Window = TimeSpan.FromMinutes(1);
 
-    private readonly Lock _turning = new();
-    private readonly long[] _steps = new long[Steps];
+    private readonly Lock _windowLock = new();
+    private readonly long[] _countsByStep = new long[Steps];
     private long _ticks;
     private long _startedAt = time.GetTimestamp();
 
@@ -29,7 +29,7 @@ public sealed class Durations(TimeProvider time)
 
     public void Add(TimeSpan took)
     {
-        Interlocked.Increment(ref _steps[StepOf(took)]);
+        Interlocked.Increment(ref _countsByStep[GetStep(took)]);
         if (took.Ticks > 0)
         {
             Interlocked.Add(ref _ticks, took.Ticks);
@@ -38,9 +38,9 @@ public sealed class Durations(TimeProvider time)
 
     public Reading Read()
     {
-        lock (_turning)
+        lock (_windowLock)
         {
-            long[] steps = [.. Enumerable.Range(0, Steps).Select(step => Interlocked.Read(ref _steps[step]))];
+            long[] steps = [.. Enumerable.Range(0, Steps).Select(step => Interlocked.Read(ref _countsByStep[step]))];
             var ticks = Interlocked.Read(ref _ticks);
             if (time.GetElapsedTime(_startedAt) >= Window)
             {
@@ -54,7 +54,7 @@ public sealed class Durations(TimeProvider time)
         }
     }
 
-    private static int StepOf(TimeSpan duration)
+    private static int GetStep(TimeSpan duration)
     {
         if (duration.Ticks <= 0)
         {
@@ -67,7 +67,7 @@ public sealed class Durations(TimeProvider time)
         return Math.Min(1 + (doubling * StepsInDoubling) + stepInDoubling, Steps - 1);
     }
 
-    private static TimeSpan EndOf(int step)
+    private static TimeSpan GetUpperBound(int step)
     {
         if (step == 0)
         {
@@ -82,14 +82,14 @@ public sealed class Durations(TimeProvider time)
     /// <summary>Count and sum cover all durations. Mean and quantiles cover the last minutes, and are zero if those have none.</summary>
     public sealed class Reading
     {
-        private readonly long[] _recent;
+        private readonly long[] _recentCounts;
         private readonly long _recentTicks;
 
         internal Reading(long count, long ticks, long[] recent, long recentTicks)
         {
             Count = count;
             Sum = TimeSpan.FromTicks(ticks);
-            _recent = recent;
+            _recentCounts = recent;
             _recentTicks = recentTicks;
         }
 
@@ -97,26 +97,26 @@ public sealed class Durations(TimeProvider time)
 
         public TimeSpan Sum { get; }
 
-        public TimeSpan Mean => TimeSpan.FromTicks(_recentTicks / Math.Max(1, _recent.Sum()));
+        public TimeSpan Mean => TimeSpan.FromTicks(_recentTicks / Math.Max(1, _recentCounts.Sum()));
 
         /// <param name="quantile">Between 0 and 1.</param>
         public TimeSpan Quantile(double quantile)
         {
-            var totalCount = _recent.Sum();
+            var totalCount = _recentCounts.Sum();
             var rank = Math.Min(Math.Max((long)Math.Ceiling(quantile * totalCount), 1), totalCount);
             var step = 0;
-            var cumulativeCount = _recent[0];
+            var cumulativeCount = _recentCounts[0];
             while (cumulativeCount < rank)
             {
                 step++;
-                cumulativeCount += _recent[step];
+                cumulativeCount += _recentCounts[step];
             }
 
-            return EndOf(step);
+            return GetUpperBound(step);
         }
 
         /// <summary>The reading of both sets of durations together.</summary>
         public Reading With(Reading other) => new(
-            Count + other.Count, (Sum + other.Sum).Ticks, [.. _recent.Zip(other._recent, (a, b) => a + b)], _recentTicks + other._recentTicks);
+            Count + other.Count, (Sum + other.Sum).Ticks, [.. _recentCounts.Zip(other._recentCounts, (a, b) => a + b)], _recentTicks + other._recentTicks);
     }
 }

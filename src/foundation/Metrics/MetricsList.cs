@@ -17,11 +17,11 @@ public sealed class MetricsList : MetricsText
 
     protected override void Begin(string name, string type, string help)
     {
-        Keep(new Metric(name, help, Rises: type == "counter"));
+        RegisterMetric(new Metric(name, help, Rises: type == "counter"));
         if (type == "summary")
         {
-            Keep(new Metric($"{name}_sum", help, Rises: true));
-            Keep(new Metric($"{name}_count", help, Rises: true));
+            RegisterMetric(new Metric($"{name}_sum", help, Rises: true));
+            RegisterMetric(new Metric($"{name}_count", help, Rises: true));
         }
     }
 
@@ -36,7 +36,7 @@ public sealed class MetricsList : MetricsText
         _byName[name].Values.Add((value, pairs));
     }
 
-    private void Keep(Metric metric)
+    private void RegisterMetric(Metric metric)
     {
         _metrics.Add(metric);
         _byName.Add(metric.Name, metric);

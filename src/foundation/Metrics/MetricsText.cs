@@ -15,13 +15,13 @@ public class MetricsText
     public ReadOnlyMemory<byte> Written => _bytes.WrittenMemory;
 
     /// <summary>Begins a metric that only grows, and restarts at 0 with the process.</summary>
-    public MetricsText Counter(string name, string help) => BeginNext(name, "counter", help);
+    public MetricsText Counter(string name, string help) => BeginMetric(name, "counter", help);
 
     /// <summary>Begins a metric that rises and falls.</summary>
-    public MetricsText Gauge(string name, string help) => BeginNext(name, "gauge", help);
+    public MetricsText Gauge(string name, string help) => BeginMetric(name, "gauge", help);
 
     /// <summary>Begins a summary: its values are quantiles, and it has the parts <c>_sum</c> and <c>_count</c>.</summary>
-    public MetricsText Summary(string name, string help) => BeginNext(name, "summary", help);
+    public MetricsText Summary(string name, string help) => BeginMetric(name, "summary", help);
 
     /// <summary>Adds a value to the metric that was begun last.</summary>
     public MetricsText Add(double value, params ReadOnlySpan<(string Name, string Value)> labels) => AddTo("", value, labels);
@@ -50,7 +50,7 @@ public class MetricsText
             Write(i == 0 ? "{" : ",");
             Write(labels[i].Name);
             Write("=\"");
-            Write(Escape(labels[i].Value));
+            Write(EscapeLabelValue(labels[i].Value));
             Write("\"");
         }
 
@@ -59,7 +59,7 @@ public class MetricsText
         Write("\n");
     }
 
-    private MetricsText BeginNext(string name, string type, string help)
+    private MetricsText BeginMetric(string name, string type, string help)
     {
         _name = name;
         Begin(name, type, help);
@@ -75,7 +75,7 @@ public class MetricsText
         _ => value.ToString("R", CultureInfo.InvariantCulture),
     };
 
-    private static string Escape(string value)
+    private static string EscapeLabelValue(string value)
     {
         if (value.AsSpan().IndexOfAny('\\', '"', '\n') < 0)
         {

@@ -36,7 +36,7 @@ public static class BatchValidator
         if (header.Codec == CompressionCodec.None)
         {
             var result = CheckRecords(records, header, rules, out var walk);
-            return result.IsValid ? Finish(batch, header, records, rules, walk) : result;
+            return result.IsValid ? PrepareForLog(batch, header, records, rules, walk) : result;
         }
         var bound = rules.MaxDecompressedBytes > 0 ? rules.MaxDecompressedBytes : Compression.DecompressedBound(records.Length);
         error = Compression.Decompress(header.Codec, records, bound, out var decompressed, out var reason);
@@ -44,7 +44,7 @@ public static class BatchValidator
         using (decompressed)
         {
             var result = CheckRecords(decompressed!.Span, header, rules, out var walk);
-            return result.IsValid ? Finish(batch, header, decompressed.Span, rules, walk) : result;
+            return result.IsValid ? PrepareForLog(batch, header, decompressed.Span, rules, walk) : result;
         }
     }
 
@@ -84,11 +84,11 @@ public static class BatchValidator
             message = $"The batch is corrupt: its stored CRC is {header.Crc}, the computed one {crc}.";
             return ErrorCode.CorruptMessage;
         }
-        message = HeaderFault(header, rules);
+        message = FindHeaderProblem(header, rules);
         return message.Length == 0 ? ErrorCode.None : ErrorCode.InvalidRecord;
     }
 
-    private static string HeaderFault(in RecordBatchHeader header, in BatchRules rules)
+    private static string FindHeaderProblem(in RecordBatchHeader header, in BatchRules rules)
     {
         if (!Compression.IsKnown(header.Codec)) return $"Unknown compression codec {(int)header.Codec}.";
         if (header.LastOffsetDelta < 0) return $"The batch's last offset delta is {header.LastOffsetDelta}.";
@@ -192,7 +192,7 @@ public static class BatchValidator
             + $"({rules.NowMs}). Check the producer's clock, or raise message.timestamp.before.max.ms.";
     }
 
-    private static BatchValidation Finish(
+    private static BatchValidation PrepareForLog(
         Span<byte> batch, in RecordBatchHeader header, ReadOnlySpan<byte> uncompressedRecords, in BatchRules rules, in Walk walk)
     {
         var usesAppendTime = rules.TimestampType == TimestampType.LogAppendTime;

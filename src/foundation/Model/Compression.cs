@@ -85,11 +85,11 @@ public static class Compression
         {
             reason = codec switch
             {
-                CompressionCodec.None => CopyPlain(input, buffer, maxOutputBytes),
-                CompressionCodec.Gzip => Gunzip(input, buffer, maxOutputBytes),
+                CompressionCodec.None => CopyUncompressed(input, buffer, maxOutputBytes),
+                CompressionCodec.Gzip => DecompressGzip(input, buffer, maxOutputBytes),
                 CompressionCodec.Snappy => SnappyFraming.Decompress(input, buffer, maxOutputBytes),
                 CompressionCodec.Lz4 => Lz4Framing.Decompress(input, buffer, maxOutputBytes),
-                CompressionCodec.Zstd => Unzstd(input, buffer, maxOutputBytes),
+                CompressionCodec.Zstd => DecompressZstd(input, buffer, maxOutputBytes),
                 _ => $"Unknown compression codec {(int)codec}.",
             };
         }
@@ -124,7 +124,7 @@ public static class Compression
                 output.Append(input);
                 break;
             case CompressionCodec.Gzip:
-                Gzip(level, input, output);
+                CompressGzip(level, input, output);
                 break;
             case CompressionCodec.Snappy:
                 SnappyFraming.Compress(input, output);
@@ -151,14 +151,14 @@ public static class Compression
         _ => error is InvalidDataException or ArgumentException or IOException or InvalidOperationException,
     };
 
-    private static string CopyPlain(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
+    private static string CopyUncompressed(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
     {
         if (input.Length > maxOutputBytes) throw new PayloadTooLargeException(maxOutputBytes);
         output.Append(input);
         return "";
     }
 
-    private static unsafe string Gunzip(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
+    private static unsafe string DecompressGzip(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
     {
         if (input.IsEmpty) return "The gzip payload is empty.";
         fixed (byte* start = input)
@@ -178,7 +178,7 @@ public static class Compression
         }
     }
 
-    private static void Gzip(int level, ReadOnlySpan<byte> input, PooledBytes output)
+    private static void CompressGzip(int level, ReadOnlySpan<byte> input, PooledBytes output)
     {
         using var compressed = new MemoryStream(input.Length / 2);
         using (var gzip = new GZipStream(compressed, new ZLibCompressionOptions { CompressionLevel = level }, leaveOpen: true))
@@ -190,7 +190,7 @@ public static class Compression
 
     // In one go, with the output as the window: a streaming decoder would allocate the window that a hostile frame header asks for.
     // Frames written as a stream do not say their content's size, so a too small output is retried larger.
-    private static string Unzstd(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
+    private static string DecompressZstd(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
     {
         _zstdDecompressor ??= new Decompressor();
         var decompressor = _zstdDecompressor;

@@ -25,13 +25,13 @@ public static class Crc32C
         var crc = ~seed;
         while (bytes.Length >= 3 * LaneBytes)
         {
-            crc = ThreeLanes(crc, bytes[..(3 * LaneBytes)]);
+            crc = AppendThreeLanes(crc, bytes[..(3 * LaneBytes)]);
             bytes = bytes[(3 * LaneBytes)..];
         }
         var words = MemoryMarshal.Cast<byte, ulong>(bytes);
         foreach (var word in words)
         {
-            crc = BitOperations.Crc32C(crc, Little(word));
+            crc = BitOperations.Crc32C(crc, ToLittleEndian(word));
         }
         foreach (var value in bytes[(words.Length * sizeof(ulong))..])
         {
@@ -40,7 +40,7 @@ public static class Crc32C
         return ~crc;
     }
 
-    private static uint ThreeLanes(uint crc, ReadOnlySpan<byte> bytes)
+    private static uint AppendThreeLanes(uint crc, ReadOnlySpan<byte> bytes)
     {
         var first = MemoryMarshal.Cast<byte, ulong>(bytes[..LaneBytes]);
         var second = MemoryMarshal.Cast<byte, ulong>(bytes.Slice(LaneBytes, LaneBytes));
@@ -48,16 +48,16 @@ public static class Crc32C
         uint crcSecond = 0, crcThird = 0;
         for (var i = 0; i < first.Length && i < second.Length && i < third.Length; i++)
         {
-            crc = BitOperations.Crc32C(crc, Little(first[i]));
-            crcSecond = BitOperations.Crc32C(crcSecond, Little(second[i]));
-            crcThird = BitOperations.Crc32C(crcThird, Little(third[i]));
+            crc = BitOperations.Crc32C(crc, ToLittleEndian(first[i]));
+            crcSecond = BitOperations.Crc32C(crcSecond, ToLittleEndian(second[i]));
+            crcThird = BitOperations.Crc32C(crcThird, ToLittleEndian(third[i]));
         }
-        return Shift(Shift(crc) ^ crcSecond) ^ crcThird;
+        return ShiftPastLane(ShiftPastLane(crc) ^ crcSecond) ^ crcThird;
     }
 
-    private static ulong Little(ulong word) => BitConverter.IsLittleEndian ? word : BinaryPrimitives.ReverseEndianness(word);
+    private static ulong ToLittleEndian(ulong word) => BitConverter.IsLittleEndian ? word : BinaryPrimitives.ReverseEndianness(word);
 
-    private static uint Shift(uint crc)
+    private static uint ShiftPastLane(uint crc)
     {
         var table = ShiftByLane;
         return table[crc & 0xFF] ^ table[256 + ((crc >> 8) & 0xFF)] ^ table[512 + ((crc >> 16) & 0xFF)] ^ table[768 + (crc >> 24)];

@@ -35,7 +35,7 @@ internal static class Lz4Framing
     private const byte BlockSize64Kib = 0x40;
     private const int BlockBytes = 64 * 1024;
     private const int DictionaryBytes = 64 * 1024;
-    private const string CutOff = "The lz4 frame is cut off.";
+    private const string TruncatedFrameMessage = "The lz4 frame is cut off.";
 
     private static ReadOnlySpan<byte> EndMark => [0, 0, 0, 0];
 
@@ -43,7 +43,7 @@ internal static class Lz4Framing
     {
         while (!input.IsEmpty)
         {
-            var reason = Frame(ref input, output, maxOutputBytes);
+            var reason = DecompressFrame(ref input, output, maxOutputBytes);
             if (reason.Length > 0) return reason;
         }
         return "";
@@ -55,13 +55,13 @@ internal static class Lz4Framing
         BinaryPrimitives.WriteUInt32LittleEndian(header, Magic);
         header[FlagsAt] = Version1 | BlockIndependence;
         header[BlockSizeAt] = BlockSize64Kib;
-        header[FlagsAt + MinDescriptorBytes] = HeaderChecksum(header.Slice(FlagsAt, MinDescriptorBytes));
+        header[FlagsAt + MinDescriptorBytes] = ComputeHeaderChecksum(header.Slice(FlagsAt, MinDescriptorBytes));
         output.Advance(MinHeaderBytes);
         while (!input.IsEmpty)
         {
             var block = input[..Math.Min(BlockBytes, input.Length)];
             var free = output.Free(sizeof(uint) + LZ4Codec.MaximumOutputSize(block.Length));
-            var written = LZ4Codec.Encode(block, free[sizeof(uint)..], CoderLevel(level));
+            var written = LZ4Codec.Encode(block, free[sizeof(uint)..], GetEncoderLevel(level));
             if (written <= 0 || written >= block.Length)
             {
                 block.CopyTo(free[sizeof(uint)..]);
@@ -79,7 +79,7 @@ internal static class Lz4Framing
     }
 
     // Level 9 is Kafka's default and stands for the fast coder there; every other level is the high-compression coder's own.
-    private static LZ4Level CoderLevel(int level)
+    private static LZ4Level GetEncoderLevel(int level)
     {
         if (level == Compression.DefaultLz4Level)
         {
@@ -89,11 +89,11 @@ internal static class Lz4Framing
         return (LZ4Level)Math.Clamp(level, (int)LZ4Level.L03_HC, (int)LZ4Level.L12_MAX);
     }
 
-    private static byte HeaderChecksum(ReadOnlySpan<byte> descriptor) => (byte)(XXH32.DigestOf(descriptor) >> 8);
+    private static byte ComputeHeaderChecksum(ReadOnlySpan<byte> descriptor) => (byte)(XXH32.DigestOf(descriptor) >> 8);
 
-    private static string Frame(ref ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
+    private static string DecompressFrame(ref ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
     {
-        if (input.Length < MinHeaderBytes) return CutOff;
+        if (input.Length < MinHeaderBytes) return TruncatedFrameMessage;
         if (BinaryPrimitives.ReadUInt32LittleEndian(input) != Magic) return "The payload is no lz4 frame.";
         var flags = input[FlagsAt];
         if ((flags & VersionMask) != Version1) return "The lz4 frame has an unknown version.";
@@ -105,28 +105,28 @@ internal static class Lz4Framing
         var contentSizeBytes = (flags & ContentSize) != 0 ? sizeof(ulong) : 0;
         var dictionaryIdBytes = (flags & DictionaryId) != 0 ? sizeof(uint) : 0;
         var checksumAt = FlagsAt + MinDescriptorBytes + contentSizeBytes + dictionaryIdBytes;
-        if (input.Length <= checksumAt) return CutOff;
-        if (input[checksumAt] != HeaderChecksum(input[FlagsAt..checksumAt])) return "The lz4 frame header's checksum is wrong.";
+        if (input.Length <= checksumAt) return TruncatedFrameMessage;
+        if (input[checksumAt] != ComputeHeaderChecksum(input[FlagsAt..checksumAt])) return "The lz4 frame header's checksum is wrong.";
         input = input[(checksumAt + 1)..];
 
         var frameStart = output.Length;
         while (true)
         {
-            if (input.Length < sizeof(uint)) return CutOff;
+            if (input.Length < sizeof(uint)) return TruncatedFrameMessage;
             var size = BinaryPrimitives.ReadUInt32LittleEndian(input);
             input = input[sizeof(uint)..];
             if (size == 0) break;
-            var reason = Block(ref input, size, flags, maxBlock, frameStart, output, maxOutputBytes);
+            var reason = DecompressBlock(ref input, size, flags, maxBlock, frameStart, output, maxOutputBytes);
             if (reason.Length > 0) return reason;
         }
         if ((flags & ContentChecksum) == 0) return "";
-        if (input.Length < sizeof(uint)) return CutOff;
+        if (input.Length < sizeof(uint)) return TruncatedFrameMessage;
         var expected = BinaryPrimitives.ReadUInt32LittleEndian(input);
         input = input[sizeof(uint)..];
         return XXH32.DigestOf(output.Span[frameStart..]) == expected ? "" : "The lz4 content's checksum is wrong.";
     }
 
-    private static string Block(
+    private static string DecompressBlock(
         ref ReadOnlySpan<byte> input, uint size, byte flags, int maxBlock, int frameStart, PooledBytes output, int maxOutputBytes)
     {
         var length = (int)(size & ~StoredBlock);

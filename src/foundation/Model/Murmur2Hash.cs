@@ -10,9 +10,9 @@ public static class Murmur2Hash
     private const int Shift = 24;
 
     /// <summary>The partition of a key, from 0.</summary>
-    public static int PartitionOf(ReadOnlySpan<byte> key, int partitions) => (int)(Hash(key) & int.MaxValue) % partitions;
+    public static int PartitionOf(ReadOnlySpan<byte> key, int partitions) => (int)(ComputeHash(key) & int.MaxValue) % partitions;
 
-    private static uint Hash(ReadOnlySpan<byte> data)
+    private static uint ComputeHash(ReadOnlySpan<byte> data)
     {
         var hash = Seed ^ (uint)data.Length;
         for (; data.Length >= sizeof(uint); data = data[sizeof(uint)..])

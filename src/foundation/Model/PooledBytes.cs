@@ -25,7 +25,7 @@ public sealed class PooledBytes : IDisposable
     /// <summary>Free space of at least <paramref name="bytes"/> after the content; claim it with <see cref="Advance"/>.</summary>
     public Span<byte> Free(int bytes)
     {
-        Reserve(bytes);
+        EnsureFreeSpace(bytes);
         return _array.AsSpan(Length);
     }
 
@@ -56,7 +56,7 @@ public sealed class PooledBytes : IDisposable
         BytePool.Return(array);
     }
 
-    private void Reserve(int bytes)
+    private void EnsureFreeSpace(int bytes)
     {
         if (_array.Length - Length >= bytes) return;
         var newCapacity = Math.Max((long)_array.Length * 2, (long)Length + bytes);

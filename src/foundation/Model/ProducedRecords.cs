@@ -7,10 +7,10 @@ namespace Milena.Model;
 public static class ProducedRecords
 {
     // A length below the smallest message of any format is corrupt. A length between that and a v2 header is left for the validator to refuse.
-    private const int SmallestMessage = 14;
+    private const int MinMessageBytes = 14;
 
     /// <summary>Whether the field begins with a length and a magic that are possible in some format. This is checked before anything else.</summary>
-    public static bool HasValidHeader(ReadOnlySpan<byte> records) => NextLength(records, out _) == ErrorCode.None;
+    public static bool HasValidHeader(ReadOnlySpan<byte> records) => ReadBatchLength(records, out _) == ErrorCode.None;
 
     /// <inheritdoc cref="HasValidHeader"/>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -23,7 +23,7 @@ public static class ProducedRecords
     public static ErrorCode FindBatch(ReadOnlySpan<byte> records, out int length, out string message)
     {
         length = 0;
-        var error = NextLength(records, out var firstLength);
+        var error = ReadBatchLength(records, out var firstLength);
         if (error != ErrorCode.None)
         {
             message = "The first batch has an impossible length or magic.";
@@ -42,7 +42,7 @@ public static class ProducedRecords
             return ErrorCode.InvalidRecord;
         }
 
-        error = NextLength(records[firstLength..], out var secondLength);
+        error = ReadBatchLength(records[firstLength..], out var secondLength);
         if (error != ErrorCode.None)
         {
             message = "The bytes after the first batch have an impossible length or magic.";
@@ -61,12 +61,12 @@ public static class ProducedRecords
     }
 
     /// <param name="length">0 if the bytes hold no complete batch.</param>
-    private static ErrorCode NextLength(ReadOnlySpan<byte> bytes, out int length)
+    private static ErrorCode ReadBatchLength(ReadOnlySpan<byte> bytes, out int length)
     {
         length = 0;
         if (bytes.Length < RecordBatchHeader.LogOverhead) return ErrorCode.None;
         var declaredLength = BinaryPrimitives.ReadInt32BigEndian(bytes[RecordBatchHeader.BatchLengthAt..]);
-        if (declaredLength < SmallestMessage) return ErrorCode.CorruptMessage;
+        if (declaredLength < MinMessageBytes) return ErrorCode.CorruptMessage;
         if (bytes.Length <= RecordBatchHeader.MagicAt) return ErrorCode.None;
         if (bytes[RecordBatchHeader.MagicAt] > RecordBatchHeader.CurrentMagic) return ErrorCode.CorruptMessage;
         if ((long)declaredLength + RecordBatchHeader.LogOverhead <= bytes.Length) length = declaredLength + RecordBatchHeader.LogOverhead;

@@ -8,9 +8,9 @@ public sealed class RecordBatchBuilder : IDisposable
 {
     private const int InitialRecordBytes = 512;
     private readonly PooledBytes _batch;
-    private PooledBytes? _packed;
+    private PooledBytes? _compressedBatch;
     private long _baseTimestamp = RecordBatchHeader.None;
-    private int _nextDelta;
+    private int _nextOffsetDelta;
 
     /// <summary>Creates a builder without records.</summary>
     /// <param name="capacity">Bytes that the batch is expected to have before compression.</param>
@@ -97,19 +97,19 @@ public sealed class RecordBatchBuilder : IDisposable
     {
         if (RecordCount == 0) _baseTimestamp = timestampMs;
         var timestampDelta = timestampMs - _baseTimestamp;
-        var size = 1 + Varint.SizeOfInt64(timestampDelta) + Varint.SizeOfInt32(_nextDelta)
-            + SizeOf(key, isKeyNull) + SizeOf(value, isValueNull) + Varint.SizeOfInt32(headers?.Count ?? 0);
+        var size = 1 + Varint.SizeOfInt64(timestampDelta) + Varint.SizeOfInt32(_nextOffsetDelta)
+            + GetEncodedSize(key, isKeyNull) + GetEncodedSize(value, isValueNull) + Varint.SizeOfInt32(headers?.Count ?? 0);
         foreach (var header in headers ?? [])
         {
             var keyBytes = Encoding.UTF8.GetByteCount(header.Key);
-            size += Varint.SizeOfInt32(keyBytes) + keyBytes + SizeOf(header.Value, header.Value is null);
+            size += Varint.SizeOfInt32(keyBytes) + keyBytes + GetEncodedSize(header.Value, header.Value is null);
         }
         var destination = _batch.Free(Varint.MaxBytes32 + size);
         var position = Varint.WriteInt32(destination, size);
         destination[position++] = 0; // The record's attributes, which are unused.
         position += Varint.WriteInt64(destination[position..], timestampDelta);
-        position += Varint.WriteInt32(destination[position..], _nextDelta);
-        _nextDelta++;
+        position += Varint.WriteInt32(destination[position..], _nextOffsetDelta);
+        _nextOffsetDelta++;
         position += WriteBytes(destination[position..], key, isKeyNull);
         position += WriteBytes(destination[position..], value, isValueNull);
         position += Varint.WriteInt32(destination[position..], headers?.Count ?? 0);
@@ -128,7 +128,7 @@ public sealed class RecordBatchBuilder : IDisposable
     public RecordBatchBuilder Skip(int offsets)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(offsets);
-        _nextDelta = checked(_nextDelta + offsets);
+        _nextOffsetDelta = checked(_nextOffsetDelta + offsets);
         return this;
     }
 
@@ -143,13 +143,13 @@ public sealed class RecordBatchBuilder : IDisposable
         var batch = _batch;
         if (Codec != CompressionCodec.None)
         {
-            _packed ??= new PooledBytes(UncompressedBytes);
-            batch = _packed;
+            _compressedBatch ??= new PooledBytes(UncompressedBytes);
+            batch = _compressedBatch;
             batch.Clear();
             batch.Advance(RecordBatchHeader.Size);
             Compression.Compress(Codec, CompressionLevel ?? Compression.DefaultLevel(Codec), Records, batch);
         }
-        Header(batch.Length).Write(batch.Span);
+        CreateHeader(batch.Length).Write(batch.Span);
         RecordBatchHeader.SetCrc(batch.Span);
         return batch.Memory;
     }
@@ -158,16 +158,16 @@ public sealed class RecordBatchBuilder : IDisposable
     public void Dispose()
     {
         _batch.Dispose();
-        _packed?.Dispose();
+        _compressedBatch?.Dispose();
     }
 
-    private RecordBatchHeader Header(int batchBytes) => new(
+    private RecordBatchHeader CreateHeader(int batchBytes) => new(
         BaseOffset,
         batchBytes - RecordBatchHeader.LogOverhead,
         LeaderEpoch,
         Crc: 0,
-        Attributes(),
-        LastOffsetDelta: _nextDelta - 1,
+        EncodeAttributes(),
+        LastOffsetDelta: _nextOffsetDelta - 1,
         _baseTimestamp,
         TimestampType == TimestampType.LogAppendTime ? LogAppendTimeMs : MaxTimestamp,
         ProducerId,
@@ -175,7 +175,7 @@ public sealed class RecordBatchBuilder : IDisposable
         BaseSequence,
         RecordCount);
 
-    private short Attributes()
+    private short EncodeAttributes()
     {
         var attributes = (short)Codec;
         if (TimestampType == TimestampType.LogAppendTime)
@@ -196,7 +196,7 @@ public sealed class RecordBatchBuilder : IDisposable
         return attributes;
     }
 
-    private static int SizeOf(ReadOnlySpan<byte> bytes, bool isNull) => isNull ? 1 : Varint.SizeOfInt32(bytes.Length) + bytes.Length;
+    private static int GetEncodedSize(ReadOnlySpan<byte> bytes, bool isNull) => isNull ? 1 : Varint.SizeOfInt32(bytes.Length) + bytes.Length;
 
     private static int WriteBytes(Span<byte> destination, ReadOnlySpan<byte> bytes, bool isNull)
     {

@@ -17,7 +17,7 @@ internal static class SnappyFraming
     /// <returns>The reason of a failure, or an empty string.</returns>
     public static string Decompress(ReadOnlySpan<byte> input, PooledBytes output, int maxOutputBytes)
     {
-        if (!input.StartsWith(XerialMagic)) return Block(input, output, maxOutputBytes);
+        if (!input.StartsWith(XerialMagic)) return DecompressBlock(input, output, maxOutputBytes);
         if (input.Length < HeaderBytes) return "The snappy stream header is cut off.";
         var position = HeaderBytes;
         while (position < input.Length)
@@ -26,7 +26,7 @@ internal static class SnappyFraming
             var length = BinaryPrimitives.ReadInt32BigEndian(input[position..]);
             position += sizeof(int);
             if (length < 0 || length > input.Length - position) return "A snappy block is longer than its stream.";
-            var reason = Block(input.Slice(position, length), output, maxOutputBytes);
+            var reason = DecompressBlock(input.Slice(position, length), output, maxOutputBytes);
             if (reason.Length > 0) return reason;
             position += length;
         }
@@ -51,7 +51,7 @@ internal static class SnappyFraming
         }
     }
 
-    private static string Block(ReadOnlySpan<byte> block, PooledBytes output, int maxOutputBytes)
+    private static string DecompressBlock(ReadOnlySpan<byte> block, PooledBytes output, int maxOutputBytes)
     {
         var length = Snappy.GetUncompressedLength(block);
         if (length < 0) return "A snappy block has a negative length.";

@@ -60,7 +60,7 @@ internal sealed class TopicForks
             }
 
             var offsetTexts = offsets.Length == 0 ? [] : offsets.Split(',');
-            var fork = new TopicFork(NumberOf(id), [.. offsetTexts.Select(NumberOf)]);
+            var fork = new TopicFork(ParseNumber(id), [.. offsetTexts.Select(ParseNumber)]);
             var isInOrder = parsedForks.Count == 0 || fork.Id > parsedForks[^1].Id;
             if (fork.Id is < MinId or > MaxId || !isInOrder || fork.StartOffsets.Contains(InvalidNumber))
             {
@@ -84,17 +84,17 @@ internal sealed class TopicForks
     {
         var nextFreeId = All.IsEmpty ? 0 : All[^1].Id + 1;
         var id = Math.Clamp(Math.Max(time.ToUnixTimeSeconds(), nextFreeId), MinId, MaxId);
-        return Fit([.. All.Where(fork => fork.Id < id), new TopicFork(id, [.. startOffsets])]);
+        return TrimToMaxLength([.. All.Where(fork => fork.Id < id), new TopicFork(id, [.. startOffsets])]);
     }
 
     /// <summary>These forks, and those of another cluster's copy of the topic.</summary>
-    public TopicForks Union(TopicForks other) => Fit([.. All.UnionBy(other.All, fork => fork.Id).OrderBy(fork => fork.Id)]);
+    public TopicForks Union(TopicForks other) => TrimToMaxLength([.. All.UnionBy(other.All, fork => fork.Id).OrderBy(fork => fork.Id)]);
 
     public override string ToString() =>
-        string.Join(';', All.Select(fork => $"{TextOf(fork.Id)}:{string.Join(',', fork.StartOffsets.Select(TextOf))}"));
+        string.Join(';', All.Select(fork => $"{FormatNumber(fork.Id)}:{string.Join(',', fork.StartOffsets.Select(FormatNumber))}"));
 
     /// <summary>Leaves out the offsets that do not fit, first those of older forks. A sink then repeats records, and never skips one.</summary>
-    private static TopicForks Fit(List<TopicFork> forks)
+    private static TopicForks TrimToMaxLength(List<TopicFork> forks)
     {
         var newestForks = forks.TakeLast(MaxForks).ToArray();
         var capacity = MaxLength - (newestForks.Length * IdLength);
@@ -103,7 +103,7 @@ internal sealed class TopicForks
             var offsets = new List<long>();
             foreach (var offset in newestForks[index].StartOffsets)
             {
-                capacity -= TextOf(offset).Length + 1;
+                capacity -= FormatNumber(offset).Length + 1;
                 if (capacity >= 0)
                 {
                     offsets.Add(offset);
@@ -116,8 +116,8 @@ internal sealed class TopicForks
         return new TopicForks([.. newestForks]);
     }
 
-    private static long NumberOf(string text) =>
+    private static long ParseNumber(string text) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : InvalidNumber;
 
-    private static string TextOf(long number) => number.ToString(CultureInfo.InvariantCulture);
+    private static string FormatNumber(long number) => number.ToString(CultureInfo.InvariantCulture);
 }

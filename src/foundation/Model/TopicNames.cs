@@ -21,7 +21,7 @@ public static class TopicNames
     /// <summary>The name of the metadata log.</summary>
     public const string ClusterMetadata = "__cluster_metadata";
 
-    private static readonly SearchValues<char> Allowed =
+    private static readonly SearchValues<char> AllowedCharacters =
         SearchValues.Create("abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
 
     /// <summary>Topics that only coordinators write.</summary>
@@ -42,7 +42,7 @@ public static class TopicNames
             null or "" => "The topic name is empty.",
             "." or ".." => "The topic name cannot be \".\" or \"..\".",
             { Length: > MaxLength } => $"The topic name is longer than {MaxLength} characters.",
-            _ when name.AsSpan().ContainsAnyExcept(Allowed) =>
+            _ when name.AsSpan().ContainsAnyExcept(AllowedCharacters) =>
                 "The topic name contains a character other than ASCII letters, digits, '.', '_' and '-'.",
             _ => "",
         };

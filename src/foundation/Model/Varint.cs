@@ -17,7 +17,7 @@ public static class Varint
             value = bytes[position++];
             return true;
         }
-        return TryReadLongUnsigned32(bytes, ref position, out value);
+        return TryReadMultiByteUnsigned32(bytes, ref position, out value);
     }
 
     /// <summary>Reads an unsigned 64-bit number and moves the position behind it. Returns false if it is cut off or too long.</summary>
@@ -74,16 +74,16 @@ public static class Varint
     }
 
     /// <summary>Writes the number in zigzag form, and returns the count of its bytes. The destination must have space for them.</summary>
-    public static int WriteInt32(Span<byte> destination, int value) => WriteUnsigned64(destination, ZigZag(value));
+    public static int WriteInt32(Span<byte> destination, int value) => WriteUnsigned64(destination, EncodeZigZag(value));
 
     /// <inheritdoc cref="WriteInt32"/>
-    public static int WriteInt64(Span<byte> destination, long value) => WriteUnsigned64(destination, ZigZag(value));
+    public static int WriteInt64(Span<byte> destination, long value) => WriteUnsigned64(destination, EncodeZigZag(value));
 
     /// <summary>The count of bytes that <see cref="WriteInt32"/> writes.</summary>
-    public static int SizeOfInt32(int value) => SizeOfUnsigned64(ZigZag(value));
+    public static int SizeOfInt32(int value) => SizeOfUnsigned64(EncodeZigZag(value));
 
     /// <summary>The count of bytes that <see cref="WriteInt64"/> writes.</summary>
-    public static int SizeOfInt64(long value) => SizeOfUnsigned64(ZigZag(value));
+    public static int SizeOfInt64(long value) => SizeOfUnsigned64(EncodeZigZag(value));
 
     /// <summary>The count of bytes that an unsigned number takes.</summary>
     public static int SizeOfUnsigned64(ulong value)
@@ -92,11 +92,11 @@ public static class Varint
         return (significantBits + 6) / 7;
     }
 
-    private static uint ZigZag(int value) => (uint)((value << 1) ^ (value >> 31));
+    private static uint EncodeZigZag(int value) => (uint)((value << 1) ^ (value >> 31));
 
-    private static ulong ZigZag(long value) => (ulong)((value << 1) ^ (value >> 63));
+    private static ulong EncodeZigZag(long value) => (ulong)((value << 1) ^ (value >> 63));
 
-    private static bool TryReadLongUnsigned32(ReadOnlySpan<byte> bytes, scoped ref int position, out uint value)
+    private static bool TryReadMultiByteUnsigned32(ReadOnlySpan<byte> bytes, scoped ref int position, out uint value)
     {
         value = 0;
         var index = position;

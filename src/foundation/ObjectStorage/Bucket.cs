@@ -51,7 +51,7 @@ public abstract class Bucket : IDisposable
     /// <summary>Begins an object whose length is not known yet.</summary>
     /// <param name="partBytes">At least <see cref="ObjectUpload.MinPartBytes"/>.</param>
     /// <param name="expectedBytes">A guess of the length, which sizes the first buffer.</param>
-    public ObjectUpload Upload(string name, int partBytes, long expectedBytes = 0) => new(this, KeyOf(name), FitPart(partBytes), expectedBytes);
+    public ObjectUpload Upload(string name, int partBytes, long expectedBytes = 0) => new(this, GetKey(name), FitPart(partBytes), expectedBytes);
 
     /// <summary>Removes the parts of an object that a crash left incomplete. Only S3 needs it: the other stores remove them after a week.</summary>
     public virtual Task AbortUploadsAsync(string name, CancellationToken cancellation) => Task.CompletedTask;
@@ -63,7 +63,7 @@ public abstract class Bucket : IDisposable
     {
         try
         {
-            using var response = await GetAsync(KeyOf(name), (position, position + destination.Length - 1), cancellation).ConfigureAwait(false);
+            using var response = await GetAsync(GetKey(name), (position, position + destination.Length - 1), cancellation).ConfigureAwait(false);
             return await ReadBodyAsync(
                 response,
                 stop => response.Body.ReadAtLeastAsync(destination, destination.Length, throwOnEndOfStream: false, stop).AsTask(),
@@ -81,7 +81,7 @@ public abstract class Bucket : IDisposable
     /// <exception cref="FileNotFoundException">There is no such object.</exception>
     public async Task<string> CopyToAsync(string name, Stream destination, CancellationToken cancellation)
     {
-        using var response = await GetAsync(KeyOf(name), null, cancellation).ConfigureAwait(false);
+        using var response = await GetAsync(GetKey(name), null, cancellation).ConfigureAwait(false);
         return await ReadBodyAsync(
             response,
             async stop =>
@@ -125,11 +125,11 @@ public abstract class Bucket : IDisposable
 
         try
         {
-            await PutWholeAsync(KeyOf(name), bytes, new Condition(before?.Tag), cancellation).ConfigureAwait(false);
+            await PutWholeAsync(GetKey(name), bytes, new Condition(before?.Tag), cancellation).ConfigureAwait(false);
         }
         catch (StoreException e) when (e.Status == HttpStatusCode.NotImplemented)
         {
-            await PutWholeAsync(KeyOf(name), bytes, null, cancellation).ConfigureAwait(false);
+            await PutWholeAsync(GetKey(name), bytes, null, cancellation).ConfigureAwait(false);
         }
         catch (IOException e)
             when (e is FileNotFoundException or StoreException { Status: HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict })
@@ -147,10 +147,10 @@ public abstract class Bucket : IDisposable
     public async Task<bool> HasConditionsAsync(string name, CancellationToken cancellation)
     {
         var hasRejected = false;
-        await PutWholeAsync(KeyOf(name), new byte[1], null, cancellation).ConfigureAwait(false);
+        await PutWholeAsync(GetKey(name), new byte[1], null, cancellation).ConfigureAwait(false);
         try
         {
-            await PutWholeAsync(KeyOf(name), new byte[1], new Condition(null), cancellation).ConfigureAwait(false);
+            await PutWholeAsync(GetKey(name), new byte[1], new Condition(null), cancellation).ConfigureAwait(false);
         }
         catch (StoreException e) when (e.Status is HttpStatusCode.PreconditionFailed or HttpStatusCode.Conflict or HttpStatusCode.NotImplemented)
         {
@@ -169,7 +169,7 @@ public abstract class Bucket : IDisposable
         string? token = null;
         do
         {
-            var (page, nextToken) = await ListPageAsync(KeyOf(prefix), token, _settings.PageSize, cancellation).ConfigureAwait(false);
+            var (page, nextToken) = await ListPageAsync(GetKey(prefix), token, _settings.PageSize, cancellation).ConfigureAwait(false);
             token = nextToken;
             objects.AddRange(page.Select(listedObject => listedObject with { Name = listedObject.Name[_settings.Prefix.Length..] }));
             answered();
@@ -184,7 +184,7 @@ public abstract class Bucket : IDisposable
     {
         try
         {
-            await RemoveAsync(KeyOf(name), cancellation).ConfigureAwait(false);
+            await RemoveAsync(GetKey(name), cancellation).ConfigureAwait(false);
         }
         catch (FileNotFoundException)
         {
@@ -203,7 +203,7 @@ public abstract class Bucket : IDisposable
 
     internal abstract Task<IPartWriter> BeginPartsAsync(string key, CancellationToken cancellation);
 
-    private protected string KeyOf(string name) => _settings.Prefix + name;
+    private protected string GetKey(string name) => _settings.Prefix + name;
 
     /// <summary>Rounds a part size to one that the store accepts.</summary>
     private protected virtual int FitPart(int bytes) => bytes;

@@ -31,9 +31,9 @@ public sealed class ObjectUpload : Stream
 
     /// <summary>Rented from the shared pool.</summary>
     private byte[] _buffer;
-    private int _length;
-    private long _sent;
-    private IPartWriter? _parts;
+    private int _bufferedBytes;
+    private long _sentBytes;
+    private IPartWriter? _partWriter;
 
     internal ObjectUpload(Bucket bucket, string key, int partBytes, long expectedBytes)
     {
@@ -49,7 +49,7 @@ public sealed class ObjectUpload : Stream
 
     public override bool CanWrite => true;
 
-    public override long Length => _sent + _length;
+    public override long Length => _sentBytes + _bufferedBytes;
 
     public override long Position
     {
@@ -59,22 +59,22 @@ public sealed class ObjectUpload : Stream
 
     public override void Write(ReadOnlySpan<byte> buffer)
     {
-        if (_buffer.Length - _length < buffer.Length)
+        if (_buffer.Length - _bufferedBytes < buffer.Length)
         {
-            var size = Math.Min(Array.MaxLength, Math.Max(_length + (long)buffer.Length, _buffer.Length * 2L));
+            var size = Math.Min(Array.MaxLength, Math.Max(_bufferedBytes + (long)buffer.Length, _buffer.Length * 2L));
             if (size > SmallBytes)
             {
                 size = Math.Max(size, MinPartBytes);
             }
 
             var larger = ArrayPool<byte>.Shared.Rent((int)size);
-            _buffer.AsSpan(0, _length).CopyTo(larger);
+            _buffer.AsSpan(0, _bufferedBytes).CopyTo(larger);
             ArrayPool<byte>.Shared.Return(_buffer);
             _buffer = larger;
         }
 
-        buffer.CopyTo(_buffer.AsSpan(_length));
-        _length += buffer.Length;
+        buffer.CopyTo(_buffer.AsSpan(_bufferedBytes));
+        _bufferedBytes += buffer.Length;
     }
 
     public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
@@ -85,7 +85,7 @@ public sealed class ObjectUpload : Stream
         {
             // More bytes follow, so no full part has to wait as the last one.
             await SendFullPartsAsync(minBytesToKeep: 0, cancellationToken).ConfigureAwait(false);
-            var count = Math.Min(buffer.Length, _partBytes - _length);
+            var count = Math.Min(buffer.Length, _partBytes - _bufferedBytes);
             Write(buffer.Span[..count]);
             buffer = buffer[count..];
         }
@@ -101,15 +101,15 @@ public sealed class ObjectUpload : Stream
     public async Task CompleteAsync(CancellationToken cancellation)
     {
         await SendPartsAsync(cancellation).ConfigureAwait(false);
-        var last = new ArraySegment<byte>(_buffer, 0, _length);
-        if (_parts is null)
+        var last = new ArraySegment<byte>(_buffer, 0, _bufferedBytes);
+        if (_partWriter is null)
         {
             await _bucket.PutWholeAsync(_key, last, condition: null, cancellation).ConfigureAwait(false);
             return;
         }
 
-        await _parts.CompleteAsync(last, cancellation).ConfigureAwait(false);
-        _parts = null;
+        await _partWriter.CompleteAsync(last, cancellation).ConfigureAwait(false);
+        _partWriter = null;
     }
 
     public override void Flush()
@@ -123,8 +123,8 @@ public sealed class ObjectUpload : Stream
     {
         ArrayPool<byte>.Shared.Return(_buffer);
         _buffer = [];
-        _length = 0;
-        if (Interlocked.Exchange(ref _parts, null) is { } parts)
+        _bufferedBytes = 0;
+        if (Interlocked.Exchange(ref _partWriter, null) is { } parts)
         {
             using var timeout = new CancellationTokenSource(AbortTimeout);
             try
@@ -150,22 +150,22 @@ public sealed class ObjectUpload : Stream
     private async ValueTask SendFullPartsAsync(int minBytesToKeep, CancellationToken cancellation)
     {
         var offset = 0;
-        for (; _length - offset - minBytesToKeep >= _partBytes; offset += _partBytes)
+        for (; _bufferedBytes - offset - minBytesToKeep >= _partBytes; offset += _partBytes)
         {
             await SendPartAsync(new ArraySegment<byte>(_buffer, offset, _partBytes), cancellation).ConfigureAwait(false);
         }
 
         if (offset > 0)
         {
-            _buffer.AsSpan(offset, _length - offset).CopyTo(_buffer);
-            _length -= offset;
-            _sent += offset;
+            _buffer.AsSpan(offset, _bufferedBytes - offset).CopyTo(_buffer);
+            _bufferedBytes -= offset;
+            _sentBytes += offset;
         }
     }
 
     private async Task SendPartAsync(ArraySegment<byte> bytes, CancellationToken cancellation)
     {
-        _parts ??= await _bucket.BeginPartsAsync(_key, cancellation).ConfigureAwait(false);
-        await _parts.AddAsync(bytes, cancellation).ConfigureAwait(false);
+        _partWriter ??= await _bucket.BeginPartsAsync(_key, cancellation).ConfigureAwait(false);
+        await _partWriter.AddAsync(bytes, cancellation).ConfigureAwait(false);
     }
 }

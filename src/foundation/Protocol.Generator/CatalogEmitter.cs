@@ -22,7 +22,7 @@ internal static class CatalogEmitter
         code.Open("public enum ApiKey : short");
         foreach (var request in requests)
         {
-            code.Line($"{NameOf(request)} = {request.Key},");
+            code.Line($"{GetApiName(request)} = {request.Key},");
         }
 
         code.Close();
@@ -33,7 +33,7 @@ internal static class CatalogEmitter
         foreach (var request in requests)
         {
             code.Line(
-                $"new({request.Key}, \"{NameOf(request)}\", {request.Name}.LowestVersion, {request.Name}.HighestVersion, "
+                $"new({request.Key}, \"{GetApiName(request)}\", {request.Name}.LowestVersion, {request.Name}.HighestVersion, "
                     + $"{request.Name}.FirstFlexibleVersion),");
         }
 
@@ -64,7 +64,7 @@ internal static class CatalogEmitter
         code.Close(";");
     }
 
-    private static string NameOf((string Kind, int Key, string Name) request) => request.Name.Substring(0, request.Name.Length - "Request".Length);
+    private static string GetApiName((string Kind, int Key, string Name) request) => request.Name.Substring(0, request.Name.Length - "Request".Length);
 
     /// <param name="from">
     /// What the messages are read from: the whole body, or a reader that <paramref name="prepare"/> creates, which may leave trailing bytes.

@@ -39,7 +39,7 @@ internal sealed class MessageEmitter
         _code.Line("namespace Milena.Protocol;");
         _code.Line();
         _code.Line($"/// <summary>{_message.Name}, versions {_message.Versions}.</summary>");
-        _code.Open($"public sealed partial class {_message.Name} : {string.Join(", ", Interfaces())}");
+        _code.Open($"public sealed partial class {_message.Name} : {string.Join(", ", GetInterfaces())}");
         if (_message.ApiKey >= 0)
         {
             _code.Line($"public const short ApiKey = {_message.ApiKey};");
@@ -60,7 +60,7 @@ internal sealed class MessageEmitter
         foreach (var definition in _message.Structs)
         {
             _code.Line();
-            var name = _names.ClassOf(SpecParser.TypeNameOf(definition));
+            var name = _names.GetClassName(SpecParser.GetTypeName(definition));
             if (definition.Type == "struct")
             {
                 EmitComment(definition);
@@ -78,7 +78,7 @@ internal sealed class MessageEmitter
         _code.Close();
     }
 
-    private string[] Interfaces() => _message.Kind switch
+    private string[] GetInterfaces() => _message.Kind switch
     {
         "request" => [$"IRequestMessage<{_message.Name.Substring(0, _message.Name.Length - "Request".Length)}Response>"],
         "response" when HasField("ThrottleTimeMs") => ["IResponseMessage", "IThrottledResponse"],
@@ -123,7 +123,7 @@ internal sealed class MessageEmitter
         foreach (var field in fields)
         {
             EmitComment(field);
-            _code.Line($"public {_names.PropertyType(field)} {field.Name} {{ get; set; }}{_names.Initializer(field)}");
+            _code.Line($"public {_names.GetPropertyType(field)} {field.Name} {{ get; set; }}{_names.FormatInitializer(field)}");
         }
 
         _code.Line();
@@ -144,17 +144,17 @@ internal sealed class TypeNames
         var allFields = message.Fields.Concat(message.Structs.SelectMany(definition => definition.Fields));
         var properties = new HashSet<string>(allFields.Select(field => field.Name));
         _classes = message.Structs.ToDictionary(
-            SpecParser.TypeNameOf,
+            SpecParser.GetTypeName,
             definition =>
             {
-                var name = SpecParser.TypeNameOf(definition);
+                var name = SpecParser.GetTypeName(definition);
                 return properties.Contains(name) ? name + "Struct" : name;
             });
     }
 
-    public string ClassOf(string type) => _classes[type];
+    public string GetClassName(string type) => _classes[type];
 
-    public string ElementType(FieldSpec field) => field.Type switch
+    public string GetElementType(FieldSpec field) => field.Type switch
     {
         "bool" => "bool",
         "int8" => "sbyte",
@@ -169,18 +169,18 @@ internal sealed class TypeNames
         "bytes" => "ReadOnlyMemory<byte>",
         "records" => "Records",
         "error" => "ErrorCode",
-        _ => ClassOf(field.Type),
+        _ => GetClassName(field.Type),
     };
 
-    public string PropertyType(FieldSpec field)
+    public string GetPropertyType(FieldSpec field)
     {
-        var type = field.IsArray ? $"List<{ElementType(field)}>" : ElementType(field);
+        var type = field.IsArray ? $"List<{GetElementType(field)}>" : GetElementType(field);
         return IsNullable(field) && type != "Records" ? type + "?" : type;
     }
 
     public static bool IsNullable(FieldSpec field) => !field.Nullable.IsNone || field.Default == "null";
 
-    public string Initializer(FieldSpec field)
+    public string FormatInitializer(FieldSpec field)
     {
         if (field.Default == "null")
         {
@@ -194,17 +194,17 @@ internal sealed class TypeNames
 
         return field.Type switch
         {
-            "string" => $" = {Literal(field)};",
+            "string" => $" = {FormatDefault(field)};",
             "bytes" when IsNullable(field) => " = ReadOnlyMemory<byte>.Empty;",
             "bytes" or "records" or "uuid" or "error" => "",
             _ when !field.IsPrimitive => " = new();",
             _ when field.Default is null or "0" or "false" => "",
-            _ => $" = {Literal(field)};",
+            _ => $" = {FormatDefault(field)};",
         };
     }
 
     /// <summary>The default of a primitive that is not an array, as a C# literal.</summary>
-    public static string Literal(FieldSpec field)
+    public static string FormatDefault(FieldSpec field)
     {
         var text = field.Default;
         return field.Type switch
@@ -223,7 +223,7 @@ internal sealed class TypeNames
     /// <summary>
     /// A condition that holds exactly in those of the possible versions that are in <paramref name="wanted"/>; empty where it always does.
     /// </summary>
-    public static string Condition(Versions wanted, Versions possible)
+    public static string FormatCondition(Versions wanted, Versions possible)
     {
         if (!wanted.Overlaps(possible))
         {
@@ -238,7 +238,7 @@ internal sealed class TypeNames
     /// <summary>The same condition as an expression, which is <c>true</c> where it always holds.</summary>
     public static string FormatBoolean(Versions wanted, Versions possible)
     {
-        var condition = Condition(wanted, possible);
+        var condition = FormatCondition(wanted, possible);
         return condition.Length > 0 ? condition : "true";
     }
 }

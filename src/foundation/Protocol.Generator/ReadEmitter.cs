@@ -31,7 +31,7 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
     /// <summary>Emits code for the versions in which a field is untagged. In its tagged versions it is read with the tags.</summary>
     private void EmitIfUntagged(FieldSpec field, Versions versions, Action body)
     {
-        var condition = TypeNames.Condition(field.GetUntaggedVersions(), versions);
+        var condition = TypeNames.FormatCondition(field.GetUntaggedVersions(), versions);
         if (condition == "false")
         {
             return;
@@ -64,7 +64,7 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
         code.Open("switch (tag)");
         foreach (var field in tagged)
         {
-            var condition = TypeNames.Condition(field.Tagged, versions);
+            var condition = TypeNames.FormatCondition(field.Tagged, versions);
             var guard = condition.Length > 0 ? $" when {condition}" : "";
             code.Line($"case {field.Tag}{guard}:");
             code.Open();
@@ -90,7 +90,7 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
         if (field.IsArray)
         {
             code.Open();
-            code.Line($"var length = reader.ReadArrayLength({compact}, {nullable}, {MinBytes(field, compact)});");
+            code.Line($"var length = reader.ReadArrayLength({compact}, {nullable}, {FormatMinElementBytes(field, compact)});");
             if (TypeNames.IsNullable(field) && field.Default != "null")
             {
                 code.Open("if (length < 0)");
@@ -100,9 +100,9 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
 
             // The property starts as an empty list, so length 0 needs no new list unless the default is null.
             code.Open(field.Default == "null" ? "if (length >= 0)" : "if (length > 0)");
-            code.Line($"var list = new List<{names.ElementType(field)}>(length);");
+            code.Line($"var list = new List<{names.GetElementType(field)}>(length);");
             code.Open("for (var item = 0; item < length && !reader.Failed; item++)");
-            code.Line($"list.Add({Element(field, compact, "false")});");
+            code.Line($"list.Add({FormatReadCall(field, compact, "false")});");
             code.Close();
             code.Line($"message.{field.Name} = list;");
             code.Close();
@@ -116,17 +116,17 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
                 "true" => "reader.ReadIsNull() ? null : ",
                 _ => $"{nullable} && reader.ReadIsNull() ? null : ",
             };
-            code.Line($"message.{field.Name} = {isNull}{Element(field, compact, "false")};");
+            code.Line($"message.{field.Name} = {isNull}{FormatReadCall(field, compact, "false")};");
         }
         else
         {
-            code.Line($"message.{field.Name} = {Element(field, compact, nullable)};");
+            code.Line($"message.{field.Name} = {FormatReadCall(field, compact, nullable)};");
         }
     }
 
     private static bool IsNullableScalar(FieldSpec field) => TypeNames.IsNullable(field) && !field.IsArray;
 
-    private string Element(FieldSpec field, string compact, string nullable) => field.Type switch
+    private string FormatReadCall(FieldSpec field, string compact, string nullable) => field.Type switch
     {
         "bool" => "reader.ReadBool()",
         "int8" => "reader.ReadInt8()",
@@ -143,7 +143,7 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
         "string" => $"reader.ReadString({compact})",
         "bytes" when IsNullableScalar(field) => $"reader.ReadNullableBytes({compact}, {nullable})",
         "bytes" => $"reader.ReadBytes({compact})",
-        _ => $"{names.ClassOf(field.Type)}.Read(ref reader, version)",
+        _ => $"{names.GetClassName(field.Type)}.Read(ref reader, version)",
     };
 
     /// <summary>The fewest bytes that a struct can take in a version, so that an array of it cannot announce more than its bytes can hold.</summary>
@@ -155,14 +155,14 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
         foreach (var field in fields)
         {
             var compact = field.NeverCompact ? "false" : "flexible";
-            EmitIfUntagged(field, versions, () => code.Line($"bytes += {MinBytesOf(field, versions, compact)};"));
+            EmitIfUntagged(field, versions, () => code.Line($"bytes += {FormatMinFieldBytes(field, versions, compact)};"));
         }
 
         code.Line("return bytes;");
         code.Close();
     }
 
-    private string MinBytesOf(FieldSpec field, Versions versions, string compact)
+    private string FormatMinFieldBytes(FieldSpec field, Versions versions, string compact)
     {
         if (field.IsArray)
         {
@@ -171,20 +171,20 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
 
         if (field.IsPrimitive || !TypeNames.IsNullable(field))
         {
-            return MinBytes(field, compact);
+            return FormatMinElementBytes(field, compact);
         }
 
         // A nullable struct takes at least the one byte that says whether it is null.
         return TypeNames.FormatBoolean(field.Nullable, versions) switch
         {
             "true" => "1",
-            "false" => MinBytes(field, compact),
-            var condition => $"{condition} ? 1 : {MinBytes(field, compact)}",
+            "false" => FormatMinElementBytes(field, compact),
+            var condition => $"{condition} ? 1 : {FormatMinElementBytes(field, compact)}",
         };
     }
 
     /// <summary>The fewest bytes of a value that is no array, or of one element of an array.</summary>
-    private string MinBytes(FieldSpec field, string compact) => field.Type switch
+    private string FormatMinElementBytes(FieldSpec field, string compact) => field.Type switch
     {
         "bool" or "int8" => "1",
         "int16" or "uint16" or "error" => "2",
@@ -193,6 +193,6 @@ internal sealed class ReadEmitter(CodeWriter code, TypeNames names, MessageSpec 
         "uuid" => "16",
         "string" => $"{compact} ? 1 : 2",
         "bytes" or "records" => $"{compact} ? 1 : 4",
-        _ => $"{names.ClassOf(field.Type)}.MinBytes(version)",
+        _ => $"{names.GetClassName(field.Type)}.MinBytes(version)",
     };
 }

@@ -128,11 +128,11 @@ public sealed class MessageSpec(string name, string kind, int apiKey, Versions v
     public List<FieldSpec> CommonStructs { get; } = [];
 
     /// <summary>Every struct of the message by name: those defined below a field, and the common ones.</summary>
-    public IEnumerable<FieldSpec> Structs => Fields.SelectMany(StructsBelow).Concat(CommonStructs.SelectMany(StructsBelow)).Concat(CommonStructs);
+    public IEnumerable<FieldSpec> Structs => Fields.SelectMany(FindInlineStructs).Concat(CommonStructs.SelectMany(FindInlineStructs)).Concat(CommonStructs);
 
-    private static IEnumerable<FieldSpec> StructsBelow(FieldSpec field)
+    private static IEnumerable<FieldSpec> FindInlineStructs(FieldSpec field)
     {
-        var nested = field.Fields.SelectMany(StructsBelow);
+        var nested = field.Fields.SelectMany(FindInlineStructs);
         var definesInlineStruct = field.Fields.Count > 0 && !field.IsPrimitive && field.Type != "struct";
         return definesInlineStruct ? nested.Concat([field]) : nested;
     }

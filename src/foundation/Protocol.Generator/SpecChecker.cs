@@ -9,7 +9,7 @@ namespace Milena.Protocol.Generator;
 /// <summary>Finds errors of meaning in a well-formed spec. Without it, they would show only as C# compiler errors, or not at all.</summary>
 internal sealed class SpecChecker
 {
-    private static readonly Regex Name = new("^[A-Z][A-Za-z0-9]*$");
+    private static readonly Regex NamePattern = new("^[A-Z][A-Za-z0-9]*$");
 
     private static readonly string[] MembersOfMessages =
         ["ApiKey", "LowestVersion", "HighestVersion", "FirstFlexibleVersion", "TryRead", "Read", "Write"];
@@ -31,12 +31,12 @@ internal sealed class SpecChecker
 
     private void Check()
     {
-        FailIf(!Name.IsMatch(_message.Name), _message.Line, $"{_message.Name} is no name: letters and digits, a capital first");
-        FailIf(
+        ReportErrorIf(!NamePattern.IsMatch(_message.Name), _message.Line, $"{_message.Name} is no name: letters and digits, a capital first");
+        ReportErrorIf(
             _message.Versions.IsNone || _message.Versions.Highest == Versions.Open,
             _message.Line,
             $"the versions of {_message.Name} must have an end");
-        FailIf(
+        ReportErrorIf(
             !_message.Flexible.IsNone && _message.Flexible.Highest != Versions.Open,
             _message.Line,
             $"{_message.Name} is flexible in no version or in all from one on, not in {_message.Flexible}");
@@ -44,7 +44,7 @@ internal sealed class SpecChecker
         CheckFields(_message.Name, _message.Fields, MembersOfMessages);
         foreach (var definition in _structs.Values)
         {
-            CheckFields(SpecParser.TypeNameOf(definition), definition.Fields, MembersOfStructs);
+            CheckFields(SpecParser.GetTypeName(definition), definition.Fields, MembersOfStructs);
         }
 
         if (_errors.Count == 0)
@@ -57,17 +57,17 @@ internal sealed class SpecChecker
     {
         foreach (var definition in _message.Structs)
         {
-            var name = SpecParser.TypeNameOf(definition);
+            var name = SpecParser.GetTypeName(definition);
             if (_structs.TryGetValue(name, out var first))
             {
-                Fail(Math.Max(definition.Line, first.Line), $"the struct {name} is already defined in line {Math.Min(definition.Line, first.Line)}");
+                ReportError(Math.Max(definition.Line, first.Line), $"the struct {name} is already defined in line {Math.Min(definition.Line, first.Line)}");
                 continue;
             }
 
             _structs.Add(name, definition);
-            FailIf(!Name.IsMatch(name), definition.Line, $"{name} is no name of a struct: letters and digits, a capital first");
-            FailIf(name == _message.Name, definition.Line, $"the struct {name} bears the name of its message");
-            FailIf(definition.Fields.Count == 0, definition.Line, $"the struct {name} has no fields");
+            ReportErrorIf(!NamePattern.IsMatch(name), definition.Line, $"{name} is no name of a struct: letters and digits, a capital first");
+            ReportErrorIf(name == _message.Name, definition.Line, $"the struct {name} bears the name of its message");
+            ReportErrorIf(definition.Fields.Count == 0, definition.Line, $"the struct {name} has no fields");
         }
     }
 
@@ -75,22 +75,22 @@ internal sealed class SpecChecker
     {
         foreach (var field in fields)
         {
-            FailIf(!Name.IsMatch(field.Name), field.Line, $"{field.Name} is no name of a field: letters and digits, a capital first");
-            FailIf(
+            ReportErrorIf(!NamePattern.IsMatch(field.Name), field.Line, $"{field.Name} is no name of a field: letters and digits, a capital first");
+            ReportErrorIf(
                 field.Name == _message.Name || reservedNames.Contains(field.Name),
                 field.Line,
                 $"{field.Name} is already something else in the class {owner}");
-            FailIf(
+            ReportErrorIf(
                 fields.First(spec => spec.Name == field.Name) != field, field.Line, $"{owner} has a field {field.Name} already");
-            FailIf(field.Versions.IsNone, field.Line, $"{field.Name} is in no version");
-            FailIf(
+            ReportErrorIf(field.Versions.IsNone, field.Line, $"{field.Name} is in no version");
+            ReportErrorIf(
                 !field.IsPrimitive && !_structs.ContainsKey(field.Type),
                 field.Line,
                 $"the type {field.Type} of {field.Name} is neither a primitive nor a struct of {_message.Name}");
             CheckNull(field);
             CheckDefault(field);
             CheckTag(field, fields);
-            FailIf(
+            ReportErrorIf(
                 field.NeverCompact && !field.IsArray && field.Type is not ("string" or "bytes" or "records"),
                 field.Line,
                 $"{field.Name} of type {field.Type} has no compact form to be kept from");
@@ -100,8 +100,8 @@ internal sealed class SpecChecker
     private void CheckNull(FieldSpec field)
     {
         var canBeNull = field.IsArray || !field.IsPrimitive || field.Type is "string" or "bytes" or "records";
-        FailIf(!field.Nullable.IsNone && !canBeNull, field.Line, $"{field.Name} of type {field.Type} cannot be null");
-        FailIf(
+        ReportErrorIf(!field.Nullable.IsNone && !canBeNull, field.Line, $"{field.Name} of type {field.Type} cannot be null");
+        ReportErrorIf(
             !field.Nullable.IsNone && !field.Versions.Overlaps(field.Nullable),
             field.Line,
             $"{field.Name} may be null in versions {field.Nullable}, and is in versions {field.Versions}");
@@ -112,16 +112,16 @@ internal sealed class SpecChecker
         var text = field.Default;
         if (text == "null")
         {
-            FailIf(field.Nullable.IsNone, field.Line, $"{field.Name} is null by default, but may be null in no version");
+            ReportErrorIf(field.Nullable.IsNone, field.Line, $"{field.Name} is null by default, but may be null in no version");
         }
         else if (text is not null)
         {
             var type = field.IsArray ? $"[]{field.Type}" : field.Type;
-            FailIf(!IsDefaultOf(field, text), field.Line, $"'{text}' is no default of {field.Name}, which is of type {type}");
+            ReportErrorIf(!IsValidDefault(field, text), field.Line, $"'{text}' is no default of {field.Name}, which is of type {type}");
         }
     }
 
-    private static bool IsDefaultOf(FieldSpec field, string text) => field.Type switch
+    private static bool IsValidDefault(FieldSpec field, string text) => field.Type switch
     {
         _ when field.IsArray => false,
         "bool" => text is "true" or "false",
@@ -153,25 +153,25 @@ internal sealed class SpecChecker
             return;
         }
 
-        FailIf(
+        ReportErrorIf(
             !_message.Flexible.Contains(field.Tagged),
             field.Line,
             $"{field.Name} has a tag in versions {field.Tagged}, of which some are not flexible");
-        FailIf(
+        ReportErrorIf(
             !field.Versions.Contains(field.Tagged) || field.Tagged.Highest != field.Versions.Highest,
             field.Line,
             $"{field.Name} is in versions {field.Versions}, and must have its tag from one of them to the last, not in {field.Tagged}");
         var first = fields.First(spec => spec.Tag == field.Tag);
-        FailIf(first != field, field.Line, $"tag {field.Tag} of {field.Name} is already that of {first.Name}");
+        ReportErrorIf(first != field, field.Line, $"tag {field.Tag} of {field.Name} is already that of {first.Name}");
     }
 
     /// <summary>Rejects recursive structs, which could nest without end, and array elements of zero bytes, whose number would be unbounded.</summary>
     private void CheckContents()
     {
-        var recursiveStruct = _structs.Values.FirstOrDefault(definition => Holds(definition, SpecParser.TypeNameOf(definition), []));
+        var recursiveStruct = _structs.Values.FirstOrDefault(definition => ContainsStruct(definition, SpecParser.GetTypeName(definition), []));
         if (recursiveStruct is not null)
         {
-            Fail(recursiveStruct.Line, $"the struct {SpecParser.TypeNameOf(recursiveStruct)} holds itself");
+            ReportError(recursiveStruct.Line, $"the struct {SpecParser.GetTypeName(recursiveStruct)} holds itself");
             return;
         }
 
@@ -181,16 +181,16 @@ internal sealed class SpecChecker
             for (int version = _message.Versions.Lowest; version <= _message.Versions.Highest; version++)
             {
                 var versions = new Versions((short)version, (short)version);
-                if (field.Versions.Overlaps(versions) && !TakesBytes(_structs[field.Type], versions))
+                if (field.Versions.Overlaps(versions) && !HasNonEmptyEncoding(_structs[field.Type], versions))
                 {
-                    Fail(field.Line, $"an element of {field.Name} takes no bytes in version {version}, which would not bound their number");
+                    ReportError(field.Line, $"an element of {field.Name} takes no bytes in version {version}, which would not bound their number");
                     break;
                 }
             }
         }
     }
 
-    private bool Holds(FieldSpec definition, string name, HashSet<string> seen)
+    private bool ContainsStruct(FieldSpec definition, string name, HashSet<string> seen)
     {
         foreach (var field in definition.Fields.Where(field => !field.IsPrimitive))
         {
@@ -200,7 +200,7 @@ internal sealed class SpecChecker
             }
 
             var isFirstVisit = seen.Add(field.Type);
-            if (isFirstVisit && Holds(_structs[field.Type], name, seen))
+            if (isFirstVisit && ContainsStruct(_structs[field.Type], name, seen))
             {
                 return true;
             }
@@ -209,7 +209,7 @@ internal sealed class SpecChecker
         return false;
     }
 
-    private bool TakesBytes(FieldSpec definition, Versions version)
+    private bool HasNonEmptyEncoding(FieldSpec definition, Versions version)
     {
         // A flexible struct has at least the count of its tagged fields.
         if (_message.Flexible.Contains(version))
@@ -220,7 +220,7 @@ internal sealed class SpecChecker
         foreach (var field in definition.Fields.Where(field => field.Versions.Overlaps(version)))
         {
             var hasOwnBytes = field.IsPrimitive || field.IsArray || field.Nullable.Overlaps(version);
-            if (hasOwnBytes || TakesBytes(_structs[field.Type], version))
+            if (hasOwnBytes || HasNonEmptyEncoding(_structs[field.Type], version))
             {
                 return true;
             }
@@ -229,13 +229,13 @@ internal sealed class SpecChecker
         return false;
     }
 
-    private void FailIf(bool isInvalid, int line, string message)
+    private void ReportErrorIf(bool isInvalid, int line, string message)
     {
         if (isInvalid)
         {
-            Fail(line, message);
+            ReportError(line, message);
         }
     }
 
-    private void Fail(int line, string message) => _errors.Add(new SpecError(line, message));
+    private void ReportError(int line, string message) => _errors.Add(new SpecError(line, message));
 }

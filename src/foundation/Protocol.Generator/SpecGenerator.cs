@@ -39,7 +39,7 @@ public sealed class SpecGenerator : IIncrementalGenerator
 
     private static void EmitMessages(SourceProductionContext context, SpecFile file, Clashes clashes)
     {
-        var errors = file.Errors.Concat(clashes.In(file.Path)).ToList();
+        var errors = file.Errors.Concat(clashes.GetErrorsInFile(file.Path)).ToList();
         foreach (var error in errors)
         {
             var position = new LinePosition(error.Line - 1, 0);
@@ -136,7 +136,7 @@ public sealed class SpecGenerator : IIncrementalGenerator
             }
         }
 
-        public IEnumerable<SpecError> In(string path) =>
+        public IEnumerable<SpecError> GetErrorsInFile(string path) =>
             _clashes.Where(clash => clash.Path == path).Select(clash => new SpecError(clash.Line, clash.Message));
 
         public bool Equals(Clashes? other) => other is not null && _clashes.SequenceEqual(other._clashes);

@@ -12,14 +12,14 @@ public sealed class SpecParser
 
     private readonly List<MessageSpec> _messages = [];
     private readonly List<SpecError> _errors = [];
-    private readonly List<FieldSpec> _path = [];
+    private readonly List<FieldSpec> _enclosingFields = [];
     private Api? _api;
     private MessageSpec? _message;
 
     // After a line that cannot be parsed, the lines that depend on it are skipped, so that one mistake gives one error.
-    private bool _sectionIsWrong;
-    private bool _apiIsWrong;
-    private int _wrongDepth = int.MaxValue;
+    private bool _isSectionInvalid;
+    private bool _isApiInvalid;
+    private int _invalidFieldDepth = int.MaxValue;
 
     private SpecParser()
     {
@@ -43,13 +43,13 @@ public sealed class SpecParser
 
         if (parser._messages.Count == 0 && parser._errors.Count == 0)
         {
-            parser.Fail(1, "the file defines no message");
+            parser.ReportError(1, "the file defines no message");
         }
 
         return (parser._messages, parser._errors);
     }
 
-    internal static string TypeNameOf(FieldSpec definition) => definition.Type == "struct" ? definition.Name : definition.Type;
+    internal static string GetTypeName(FieldSpec definition) => definition.Type == "struct" ? definition.Name : definition.Type;
 
     private void ParseLine(string line, int number)
     {
@@ -65,13 +65,13 @@ public sealed class SpecParser
         var words = content.Split([' '], StringSplitOptions.RemoveEmptyEntries);
         if (content.Contains('\t'))
         {
-            Fail(number, "tabs have no meaning here: indent by two spaces for each level");
+            ReportError(number, "tabs have no meaning here: indent by two spaces for each level");
         }
         else if (indent == 0)
         {
             StartSection(words, number);
         }
-        else if (!_sectionIsWrong)
+        else if (!_isSectionInvalid)
         {
             ParseField(words, indent, number, comment);
         }
@@ -79,10 +79,10 @@ public sealed class SpecParser
 
     private void StartSection(string[] words, int line)
     {
-        _path.Clear();
-        _wrongDepth = int.MaxValue;
-        _sectionIsWrong = _apiIsWrong && words[0] is ("request" or "response");
-        if (_sectionIsWrong)
+        _enclosingFields.Clear();
+        _invalidFieldDepth = int.MaxValue;
+        _isSectionInvalid = _isApiInvalid && words[0] is ("request" or "response");
+        if (_isSectionInvalid)
         {
             return;
         }
@@ -101,18 +101,18 @@ public sealed class SpecParser
             case "request" or "response" when words.Length == 1 && _api is { } api:
                 var suffix = words[0] == "request" ? "Request" : "Response";
                 api.Sections.Add(words[0]);
-                Start(new MessageSpec(api.Name + suffix, words[0], api.Key, api.Versions, api.Flexible, line));
+                StartMessage(new MessageSpec(api.Name + suffix, words[0], api.Key, api.Versions, api.Flexible, line));
                 break;
             case "record" when TryParseKeyedHeader(words, out var key, out var versions, out var flexible):
-                Start(new MessageSpec(words[2], "record", key, versions, flexible, line));
+                StartMessage(new MessageSpec(words[2], "record", key, versions, flexible, line));
                 break;
             case "data" when TryParseVersions(words, start: 2, out var versions, out var flexible):
-                Start(new MessageSpec(words[1], "data", -1, versions, flexible, line));
+                StartMessage(new MessageSpec(words[1], "data", -1, versions, flexible, line));
                 break;
             default:
-                _sectionIsWrong = true;
-                _apiIsWrong = words[0] == "api";
-                Fail(line, "expected 'api KEY NAME VERSIONS flexible VERSIONS', below it 'request' and 'response', "
+                _isSectionInvalid = true;
+                _isApiInvalid = words[0] == "api";
+                ReportError(line, "expected 'api KEY NAME VERSIONS flexible VERSIONS', below it 'request' and 'response', "
                     + "'record KEY NAME VERSIONS flexible VERSIONS' or 'data NAME VERSIONS flexible VERSIONS'");
                 break;
         }
@@ -122,7 +122,7 @@ public sealed class SpecParser
     private static bool TryParseKeyedHeader(string[] words, out int key, out Versions versions, out Versions flexible)
     {
         key = 0;
-        return TryParseVersions(words, start: 3, out versions, out flexible) && Key(words[1], out key);
+        return TryParseVersions(words, start: 3, out versions, out flexible) && TryParseKey(words[1], out key);
     }
 
     /// <summary>Parses <c>VERSIONS flexible VERSIONS</c>, which must end the line.</summary>
@@ -135,10 +135,10 @@ public sealed class SpecParser
             return false;
         }
 
-        return Range(words[start], out versions) && Range(words[start + 2], out flexible);
+        return TryParseRange(words[start], out versions) && TryParseRange(words[start + 2], out flexible);
     }
 
-    private void Start(MessageSpec message)
+    private void StartMessage(MessageSpec message)
     {
         _message = message;
         _messages.Add(message);
@@ -149,40 +149,40 @@ public sealed class SpecParser
     {
         if (_api is { HasOneRequestAndResponse: false } api && _errors.Count == 0)
         {
-            Fail(api.Line, $"the API {api.Name} must have one request and one response");
+            ReportError(api.Line, $"the API {api.Name} must have one request and one response");
         }
 
         _api = null;
-        _apiIsWrong = false;
+        _isApiInvalid = false;
     }
 
     private void ParseField(string[] words, int indent, int line, string comment)
     {
         var depth = indent / IndentSize;
-        if (depth > _wrongDepth)
+        if (depth > _invalidFieldDepth)
         {
             return;
         }
 
-        _wrongDepth = int.MaxValue;
-        if (_message is null || indent % IndentSize != 0 || depth > _path.Count + 1)
+        _invalidFieldDepth = int.MaxValue;
+        if (_message is null || indent % IndentSize != 0 || depth > _enclosingFields.Count + 1)
         {
-            Fail(line, "a field must be indented by two spaces for each level, below a section");
-            _wrongDepth = depth;
+            ReportError(line, "a field must be indented by two spaces for each level, below a section");
+            _invalidFieldDepth = depth;
         }
         else if (ReadField(words, line, comment) is { } field)
         {
-            Attach(field, depth, line);
+            AttachField(field, depth, line);
         }
         else
         {
-            _wrongDepth = depth;
+            _invalidFieldDepth = depth;
         }
     }
 
-    private void Attach(FieldSpec field, int depth, int line)
+    private void AttachField(FieldSpec field, int depth, int line)
     {
-        _path.RemoveRange(depth - 1, _path.Count - (depth - 1));
+        _enclosingFields.RemoveRange(depth - 1, _enclosingFields.Count - (depth - 1));
         if (depth == 1)
         {
             var siblings = field.Type == "struct" ? _message!.CommonStructs : _message!.Fields;
@@ -190,29 +190,29 @@ public sealed class SpecParser
         }
         else
         {
-            var parent = _path[depth - 2];
+            var parent = _enclosingFields[depth - 2];
             if (parent.IsPrimitive)
             {
-                Fail(line, $"{parent.Name} is of type {parent.Type} and cannot have fields");
+                ReportError(line, $"{parent.Name} is of type {parent.Type} and cannot have fields");
             }
 
             parent.Fields.Add(field);
         }
 
-        _path.Add(field);
+        _enclosingFields.Add(field);
     }
 
     private FieldSpec? ReadField(string[] words, int line, string comment)
     {
         if (words.Length < 3)
         {
-            Fail(line, "a field is NAME TYPE VERSIONS, then any of: null VERSIONS, tag N VERSIONS, = DEFAULT, ignorable, never-compact");
+            ReportError(line, "a field is NAME TYPE VERSIONS, then any of: null VERSIONS, tag N VERSIONS, = DEFAULT, ignorable, never-compact");
             return null;
         }
 
-        if (!Range(words[2], out var versions))
+        if (!TryParseRange(words[2], out var versions))
         {
-            Fail(line, NoRange(words[2]));
+            ReportError(line, DescribeInvalidRange(words[2]));
             return null;
         }
 
@@ -227,14 +227,14 @@ public sealed class SpecParser
             var word = words[position];
             if (!seen.Add(word))
             {
-                Fail(line, $"'{word}' is there twice");
+                ReportError(line, $"'{word}' is there twice");
                 return null;
             }
 
             var error = ReadAttribute(field, words, ref position);
             if (error.Length > 0)
             {
-                Fail(line, error);
+                ReportError(line, error);
                 return null;
             }
         }
@@ -257,8 +257,8 @@ public sealed class SpecParser
                 return "";
             case "null":
                 position++;
-                field.Nullable = Range(value, out var nullable) ? nullable : Versions.None;
-                return field.Nullable.IsNone ? $"null needs versions: {NoRange(value)}" : "";
+                field.Nullable = TryParseRange(value, out var nullable) ? nullable : Versions.None;
+                return field.Nullable.IsNone ? $"null needs versions: {DescribeInvalidRange(value)}" : "";
             case "=":
                 position++;
                 field.Default = value == "\"\"" ? "" : value;
@@ -266,27 +266,27 @@ public sealed class SpecParser
             case "tag":
                 var range = position + 1 < words.Length ? words[position + 1] : "";
                 position += 2;
-                field.Tag = Key(value, out var tag) ? tag : -1;
-                field.Tagged = Range(range, out var tagged) ? tagged : Versions.None;
+                field.Tag = TryParseKey(value, out var tag) ? tag : -1;
+                field.Tagged = TryParseRange(range, out var tagged) ? tagged : Versions.None;
                 if (field.Tag < 0)
                 {
                     return $"tag needs a number, and '{value}' is none";
                 }
 
-                return field.Tagged.IsNone ? $"tag {tag} needs versions: {NoRange(range)}" : "";
+                return field.Tagged.IsNone ? $"tag {tag} needs versions: {DescribeInvalidRange(range)}" : "";
             default:
                 return $"'{word}' is no attribute of a field; those are: null VERSIONS, tag N VERSIONS, = DEFAULT, ignorable, never-compact";
         }
     }
 
-    private static string NoRange(string text) => $"'{text}' is no range of versions, such as 3+, 0-12 or 4";
+    private static string DescribeInvalidRange(string text) => $"'{text}' is no range of versions, such as 3+, 0-12 or 4";
 
-    private static bool Key(string text, out int key) =>
+    private static bool TryParseKey(string text, out int key) =>
         int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out key) && key <= short.MaxValue;
 
-    private static bool Range(string text, out Versions versions) => Versions.TryParse(text, out versions);
+    private static bool TryParseRange(string text, out Versions versions) => Versions.TryParse(text, out versions);
 
-    private void Fail(int line, string message) => _errors.Add(new SpecError(line, message));
+    private void ReportError(int line, string message) => _errors.Add(new SpecError(line, message));
 
     private sealed class Api(int key, string name, Versions versions, Versions flexible, int line)
     {

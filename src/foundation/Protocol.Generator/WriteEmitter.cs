@@ -31,14 +31,14 @@ internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
     /// <summary>Emits IsDefault: whether a struct holds only defaults. Such a struct is not written as a tagged field.</summary>
     public void EmitIsDefault(List<FieldSpec> fields)
     {
-        var isAnySet = string.Join(" || ", fields.Select(IsSet));
+        var isAnySet = string.Join(" || ", fields.Select(FormatIsSet));
         var isDefault = fields.Count == 0 ? "true" : $"!({isAnySet})";
         code.Line($"internal bool IsDefault => {isDefault};");
     }
 
     private void EmitGuarded(FieldSpec field, Versions versions)
     {
-        var untaggedCondition = TypeNames.Condition(field.GetUntaggedVersions(), versions);
+        var untaggedCondition = TypeNames.FormatCondition(field.GetUntaggedVersions(), versions);
         if (untaggedCondition != "false")
         {
             if (untaggedCondition.Length > 0)
@@ -53,11 +53,11 @@ internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
             }
         }
 
-        var supportedCondition = TypeNames.Condition(field.Versions, versions);
+        var supportedCondition = TypeNames.FormatCondition(field.Versions, versions);
         if (supportedCondition.Length > 0 && !field.Ignorable)
         {
             var versionGuard = supportedCondition == "false" ? "" : $"!({supportedCondition}) && ";
-            code.Open($"if ({versionGuard}{IsSet(field)})");
+            code.Open($"if ({versionGuard}{FormatIsSet(field)})");
             code.Line($"throw ProtocolWriter.CannotCarry(\"{message.Name}.{field.Name}\", version);");
             code.Close();
         }
@@ -74,7 +74,7 @@ internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
         code.Line("var tags = 0u;");
         foreach (var field in tagged)
         {
-            code.Open($"if ({When(field, versions)})");
+            code.Open($"if ({FormatTagCondition(field, versions)})");
             code.Line("tags++;");
             code.Close();
         }
@@ -82,7 +82,7 @@ internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
         code.Line("writer.WriteUnsignedVarint(tags);");
         foreach (var field in tagged)
         {
-            code.Open($"if ({When(field, versions)})");
+            code.Open($"if ({FormatTagCondition(field, versions)})");
             code.Line($"var start = writer.BeginTag({field.Tag});");
             EmitField(field, versions);
             code.Line("writer.EndTag(start);");
@@ -90,14 +90,14 @@ internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
         }
     }
 
-    private static string When(FieldSpec field, Versions versions)
+    private static string FormatTagCondition(FieldSpec field, Versions versions)
     {
-        var condition = TypeNames.Condition(field.Tagged, versions);
-        return condition.Length > 0 ? $"{condition} && {IsSet(field)}" : IsSet(field);
+        var condition = TypeNames.FormatCondition(field.Tagged, versions);
+        return condition.Length > 0 ? $"{condition} && {FormatIsSet(field)}" : FormatIsSet(field);
     }
 
     /// <summary>An expression that is true if the field differs from its default.</summary>
-    private static string IsSet(FieldSpec field)
+    private static string FormatIsSet(FieldSpec field)
     {
         var value = field.Name;
         if (field.Default == "null")
@@ -117,7 +117,7 @@ internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
             "records" => $"!{value}.IsNull",
             _ when !field.IsPrimitive && TypeNames.IsNullable(field) => $"({value} is null || !{value}.IsDefault)",
             _ when !field.IsPrimitive => $"!{value}.IsDefault",
-            _ => $"{value} != {TypeNames.Literal(field)}",
+            _ => $"{value} != {TypeNames.FormatDefault(field)}",
         };
     }
 
@@ -138,7 +138,7 @@ internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
                 code.Open($"for (var index = 0; index < {field.Name}.Count; index++)");
             }
 
-            code.Line(Element(field, $"{field.Name}[index]", compact, "false"));
+            code.Line(FormatWriteCall(field, $"{field.Name}[index]", compact, "false"));
             code.Close();
         }
         else if (!field.IsPrimitive && TypeNames.IsNullable(field))
@@ -153,11 +153,11 @@ internal sealed class WriteEmitter(CodeWriter code, MessageSpec message)
         }
         else
         {
-            code.Line(Element(field, field.Name, compact, nullable));
+            code.Line(FormatWriteCall(field, field.Name, compact, nullable));
         }
     }
 
-    private static string Element(FieldSpec field, string value, string compact, string nullable) => field.Type switch
+    private static string FormatWriteCall(FieldSpec field, string value, string compact, string nullable) => field.Type switch
     {
         "bool" => $"writer.WriteBool({value});",
         "int8" => $"writer.WriteInt8({value});",

@@ -12,7 +12,7 @@ public static partial class ApiCatalog
     private static readonly ApiInfo?[] ByKey;
 
     // A static constructor, because the generated table must exist first, and the order of initialisers across files is undefined.
-    static ApiCatalog() => ByKey = Index();
+    static ApiCatalog() => ByKey = IndexByKey();
 
     public static IReadOnlyList<ApiInfo> All => Table;
 
@@ -33,7 +33,7 @@ public static partial class ApiCatalog
 
     private static bool IsFlexible(short apiKey, short version) => version >= ByKey[apiKey]!.FirstFlexibleVersion;
 
-    private static ApiInfo?[] Index()
+    private static ApiInfo?[] IndexByKey()
     {
         var byKey = new ApiInfo?[Table.Max(api => api.Key) + 1];
         foreach (var api in Table)

@@ -83,7 +83,7 @@ public sealed class MessageBuffer : IDisposable
         return span;
     }
 
-    internal Span<byte> From(int start) => _array.AsSpan(start, Position - start);
+    internal Span<byte> GetWrittenFrom(int start) => _array.AsSpan(start, Position - start);
 
     internal void Attach(IRecordsSource source)
     {

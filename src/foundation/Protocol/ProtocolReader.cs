@@ -12,7 +12,7 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
 
     public const int MaxTags = 10_000;
 
-    private const int BytesOfReplacement = 3;
+    private const int ReplacementCharBytes = 3;
     private const int NullLength = -1;
     private const int InvalidLength = -2;
 
@@ -26,30 +26,30 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
 
     private readonly int Remaining => _span.Length - Position;
 
-    public bool ReadBool() => Take(1) is { Length: 1 } bytes && bytes[0] != 0;
+    public bool ReadBool() => ReadSpan(1) is { Length: 1 } bytes && bytes[0] != 0;
 
-    public sbyte ReadInt8() => Take(1) is { Length: 1 } bytes ? (sbyte)bytes[0] : (sbyte)0;
+    public sbyte ReadInt8() => ReadSpan(1) is { Length: 1 } bytes ? (sbyte)bytes[0] : (sbyte)0;
 
-    public short ReadInt16() => Take(sizeof(short)) is { Length: > 0 } bytes ? BinaryPrimitives.ReadInt16BigEndian(bytes) : (short)0;
+    public short ReadInt16() => ReadSpan(sizeof(short)) is { Length: > 0 } bytes ? BinaryPrimitives.ReadInt16BigEndian(bytes) : (short)0;
 
-    public ushort ReadUInt16() => Take(sizeof(ushort)) is { Length: > 0 } bytes ? BinaryPrimitives.ReadUInt16BigEndian(bytes) : (ushort)0;
+    public ushort ReadUInt16() => ReadSpan(sizeof(ushort)) is { Length: > 0 } bytes ? BinaryPrimitives.ReadUInt16BigEndian(bytes) : (ushort)0;
 
-    public int ReadInt32() => Take(sizeof(int)) is { Length: > 0 } bytes ? BinaryPrimitives.ReadInt32BigEndian(bytes) : 0;
+    public int ReadInt32() => ReadSpan(sizeof(int)) is { Length: > 0 } bytes ? BinaryPrimitives.ReadInt32BigEndian(bytes) : 0;
 
     public uint ReadUInt32() => (uint)ReadInt32();
 
-    public long ReadInt64() => Take(sizeof(long)) is { Length: > 0 } bytes ? BinaryPrimitives.ReadInt64BigEndian(bytes) : 0;
+    public long ReadInt64() => ReadSpan(sizeof(long)) is { Length: > 0 } bytes ? BinaryPrimitives.ReadInt64BigEndian(bytes) : 0;
 
-    public double ReadFloat64() => Take(sizeof(double)) is { Length: > 0 } bytes ? BinaryPrimitives.ReadDoubleBigEndian(bytes) : 0;
+    public double ReadFloat64() => ReadSpan(sizeof(double)) is { Length: > 0 } bytes ? BinaryPrimitives.ReadDoubleBigEndian(bytes) : 0;
 
-    public Guid ReadUuid() => Take(16) is { Length: > 0 } bytes ? new Guid(bytes, bigEndian: true) : Guid.Empty;
+    public Guid ReadUuid() => ReadSpan(16) is { Length: > 0 } bytes ? new Guid(bytes, bigEndian: true) : Guid.Empty;
 
     public uint ReadUnsignedVarint()
     {
         var value = 0u;
         for (var shift = 0; shift < 35; shift += 7)
         {
-            var bytes = Take(1);
+            var bytes = ReadSpan(1);
             if (bytes.Length == 0)
             {
                 return 0;
@@ -84,22 +84,22 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
             return null;
         }
 
-        var bytes = Take(length);
+        var bytes = ReadSpan(length);
         if (length > ProtocolWriter.MaxStringBytes)
         {
             Fail();
         }
 
-        return Failed ? null : Decode(bytes);
+        return Failed ? null : DecodeString(bytes);
     }
 
     /// <summary>
     /// Replaces invalid UTF-8 with U+FFFD, as Java does. Fails if that makes the string too long, because all that was read must be writable again.
     /// </summary>
-    private string? Decode(ReadOnlySpan<byte> bytes)
+    private string? DecodeString(ReadOnlySpan<byte> bytes)
     {
         var text = Encoding.UTF8.GetString(bytes);
-        if (bytes.Length > ProtocolWriter.MaxStringBytes / BytesOfReplacement && Encoding.UTF8.GetByteCount(text) > ProtocolWriter.MaxStringBytes)
+        if (bytes.Length > ProtocolWriter.MaxStringBytes / ReplacementCharBytes && Encoding.UTF8.GetByteCount(text) > ProtocolWriter.MaxStringBytes)
         {
             Fail();
             return null;
@@ -120,7 +120,7 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
         }
 
         var start = Position;
-        Take(length);
+        ReadSpan(length);
         return Failed ? null : memory.Slice(start, length);
     }
 
@@ -235,7 +235,7 @@ public ref struct ProtocolReader(ReadOnlyMemory<byte> memory)
         }
     }
 
-    private ReadOnlySpan<byte> Take(int bytes)
+    private ReadOnlySpan<byte> ReadSpan(int bytes)
     {
         if (Failed || bytes > Remaining)
         {

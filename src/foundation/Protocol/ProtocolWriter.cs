@@ -122,9 +122,9 @@ public readonly ref struct ProtocolWriter(MessageBuffer buffer)
     public void EndTag(int start)
     {
         var size = buffer.Position - start;
-        var prefix = VarintBytes((uint)size);
+        var prefix = GetVarintSize((uint)size);
         buffer.Reserve(prefix);
-        var data = buffer.From(start);
+        var data = buffer.GetWrittenFrom(start);
         data[..size].CopyTo(data[prefix..]);
         EncodeVarint((uint)size, data);
     }
@@ -158,7 +158,7 @@ public readonly ref struct ProtocolWriter(MessageBuffer buffer)
         }
     }
 
-    private static int VarintBytes(uint value)
+    private static int GetVarintSize(uint value)
     {
         var bytes = 1;
         while (value >= 0x80)

@@ -26,17 +26,17 @@ public static class BrokerSettingRules
         var value = after(name);
         return name switch
         {
-            _ when ThreadCounts.Contains(name) => CheckThreads(name, Number(before(name)), Number(value)),
+            _ when ThreadCounts.Contains(name) => CheckThreads(name, ParseNumber(before(name)), ParseNumber(value)),
             "group.consumer.assignment.interval.ms" or "group.share.assignment.interval.ms" or "group.streams.assignment.interval.ms" =>
                 CheckAssignmentInterval(name, after),
-            "log.retention.ms" when Number(value) == 0 => $"{name}=0 would delete all records at once. Use -1 for no limit, or at least 1.",
+            "log.retention.ms" when ParseNumber(value) == 0 => $"{name}=0 would delete all records at once. Use -1 for no limit, or at least 1.",
             "log.retention.ms" or "log.local.retention.ms" => CheckLocalRetention("ms", afterForTopics),
             "log.retention.bytes" or "log.local.retention.bytes" => CheckLocalRetention("bytes", afterForTopics),
-            "log.roll.ms" when Number(value) < 1 => $"{name} must be at least 1.",
-            "log.roll.jitter.ms" when Number(value) < 0 => $"{name} must not be negative.",
-            "log.cleaner.dedupe.buffer.size" when Number(value) <= Number(after("log.cleaner.threads")) << 20 =>
+            "log.roll.ms" when ParseNumber(value) < 1 => $"{name} must be at least 1.",
+            "log.roll.jitter.ms" when ParseNumber(value) < 0 => $"{name} must not be negative.",
+            "log.cleaner.dedupe.buffer.size" when ParseNumber(value) <= ParseNumber(after("log.cleaner.threads")) << 20 =>
                 $"{name} must be more than 1 MiB for each of log.cleaner.threads.",
-            PerAddress or Overrides => CheckConnectionLimits(Number(after(PerAddress)), SettingDefinition.SplitList(after(Overrides) ?? "")),
+            PerAddress or Overrides => CheckConnectionLimits(ParseNumber(after(PerAddress)), SettingDefinition.SplitList(after(Overrides) ?? "")),
             _ => null,
         };
     }
@@ -60,15 +60,15 @@ public static class BrokerSettingRules
     {
         var minSetting = name.Replace(".assignment.", ".min.assignment.", StringComparison.Ordinal);
         var maxSetting = name.Replace(".assignment.", ".max.assignment.", StringComparison.Ordinal);
-        var value = Number(after(name));
-        var isOutOfRange = value < Number(after(minSetting)) || value > Number(after(maxSetting));
+        var value = ParseNumber(after(name));
+        var isOutOfRange = value < ParseNumber(after(minSetting)) || value > ParseNumber(after(maxSetting));
         return isOutOfRange ? $"{name} must be from {minSetting} to {maxSetting}." : null;
     }
 
     private static string? CheckLocalRetention(string unit, Func<string, string?> afterForTopics)
     {
-        var local = Number(afterForTopics($"local.retention.{unit}"));
-        var total = Number(afterForTopics($"retention.{unit}"));
+        var local = ParseNumber(afterForTopics($"local.retention.{unit}"));
+        var total = ParseNumber(afterForTopics($"retention.{unit}"));
         var keepsMoreLocally = local == -1 || local > total;
         if (total is >= 0 && keepsMoreLocally)
         {
@@ -97,5 +97,5 @@ public static class BrokerSettingRules
     }
 
     /// <summary>Null for a setting without a value, for which no comparison holds.</summary>
-    private static long? Number(string? text) => text is null ? null : long.Parse(text, CultureInfo.InvariantCulture);
+    private static long? ParseNumber(string? text) => text is null ? null : long.Parse(text, CultureInfo.InvariantCulture);
 }

@@ -15,14 +15,14 @@ public static class CordonedLogDirs
         var members = SettingDefinition.SplitList(value);
         if (members.Contains(All))
         {
-            return members.Length == 1 ? null : Wrong(value, $"{All} means all log directories, and stands alone");
+            return members.Length == 1 ? null : DescribeInvalidValue(value, $"{All} means all log directories, and stands alone");
         }
 
-        var known = directories.Select(FullPath).ToHashSet();
-        var unknown = members.Where(member => !known.Contains(FullPath(member))).ToList();
+        var known = directories.Select(NormalizePath).ToHashSet();
+        var unknown = members.Where(member => !known.Contains(NormalizePath(member))).ToList();
         if (unknown.Count > 0)
         {
-            return Wrong(value, $"not among the log directories of this broker: {string.Join(", ", unknown)}");
+            return DescribeInvalidValue(value, $"not among the log directories of this broker: {string.Join(", ", unknown)}");
         }
 
         return null;
@@ -33,8 +33,8 @@ public static class CordonedLogDirs
     /// </returns>
     public static IReadOnlySet<string> Of(string value, IEnumerable<string> directories)
     {
-        var members = SettingDefinition.SplitList(value).Select(FullPath).ToHashSet();
-        return directories.Select(FullPath).Where(directory => members.Contains(All) || members.Contains(directory)).ToHashSet();
+        var members = SettingDefinition.SplitList(value).Select(NormalizePath).ToHashSet();
+        return directories.Select(NormalizePath).Where(directory => members.Contains(All) || members.Contains(directory)).ToHashSet();
     }
 
     /// <summary>Whether the change cordons no additional directory.</summary>
@@ -44,8 +44,8 @@ public static class CordonedLogDirs
     /// <summary>
     /// The full path without a trailing slash. A path with a null character is returned unchanged, because GetFullPath would throw.
     /// </summary>
-    private static string FullPath(string path) =>
+    private static string NormalizePath(string path) =>
         path == All || path.Contains('\0') ? path : Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
 
-    private static string Wrong(string value, string reason) => $"Invalid value {value} for configuration {Setting}: {reason}.";
+    private static string DescribeInvalidValue(string value, string reason) => $"Invalid value {value} for configuration {Setting}: {reason}.";
 }

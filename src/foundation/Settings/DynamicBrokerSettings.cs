@@ -11,14 +11,14 @@ public static class DynamicBrokerSettings
     /// <summary>
     /// Settings that exist only at run time, never in a configuration file: temporary throttles as in Kafka (KIP-73, KIP-113), and Milena's own.
     /// </summary>
-    private static readonly FrozenDictionary<string, SettingDefinition> Only =
+    private static readonly FrozenDictionary<string, SettingDefinition> RunTimeOnlyByName =
         new[] { "leader.replication.throttled.rate", "follower.replication.throttled.rate", "replica.alter.log.dirs.io.max.bytes.per.second" }
             .Select(name => new SettingDefinition(name, SettingType.Long, "9223372036854775807", "0..", []))
             .Concat(OwnBrokerSettings.All)
             .ToFrozenDictionary(definition => definition.Name);
 
     /// <summary>The settings of TLS and SASL that one broker takes for all of its listeners.</summary>
-    private static readonly FrozenSet<string> Security =
+    private static readonly FrozenSet<string> SecuritySettings =
     [
         "principal.builder.class", "sasl.enabled.mechanisms", "sasl.jaas.config", "sasl.mechanism.inter.broker.protocol",
         "sasl.kerberos.kinit.cmd", "sasl.kerberos.min.time.before.relogin", "sasl.kerberos.principal.to.local.rules", "sasl.kerberos.service.name",
@@ -41,15 +41,15 @@ public static class DynamicBrokerSettings
         .Concat(["group.coordinator.cached.buffer.max.bytes", "share.coordinator.cached.buffer.max.bytes", "config.providers", "metric.reporters"])
         .Concat(["group.consumer.assignment.interval.ms", "group.share.assignment.interval.ms", "group.streams.assignment.interval.ms"])
         .Concat(BrokerSettingRules.ThreadCounts)
-        .Concat(Security)
+        .Concat(SecuritySettings)
         .Concat(ListenerSettings.Defining)
-        .Concat(Only.Keys)
+        .Concat(RunTimeOnlyByName.Keys)
         .ToFrozenSet();
 
     /// <summary>The settings that no configuration file may have.</summary>
-    public static IEnumerable<SettingDefinition> RunTimeOnly => Only.Values;
+    public static IEnumerable<SettingDefinition> RunTimeOnly => RunTimeOnlyByName.Values;
 
-    public static bool Contains(string name) => Names.Contains(name) || IsOfListener(name);
+    public static bool Contains(string name) => Names.Contains(name) || HasListenerPrefix(name);
 
     /// <summary>Whether the setting is one of a key store or a trust store. At run time, these can be set only with a listener's prefix.</summary>
     public static bool NeedsListenerPrefix(string name) =>
@@ -64,8 +64,8 @@ public static class DynamicBrokerSettings
             return true;
         }
 
-        var configuresListener = IsOfListener(name) && !ListenerSettings.IsLimit(name);
-        return configuresListener || Security.Contains(name) || ListenerSettings.Defining.Contains(name);
+        var configuresListener = HasListenerPrefix(name) && !ListenerSettings.IsLimit(name);
+        return configuresListener || SecuritySettings.Contains(name) || ListenerSettings.Defining.Contains(name);
     }
 
     /// <summary>Whether the setting has one value for the whole cluster, and cannot be set for a single broker.</summary>
@@ -74,10 +74,10 @@ public static class DynamicBrokerSettings
         or OwnBrokerSettings.SettleMs or OwnBrokerSettings.LeaderReturnMs;
 
     /// <summary>Finds any broker setting, whether it belongs in the configuration file or exists only at run time.</summary>
-    public static SettingDefinition? Find(string name) => SettingTable.Broker.Find(name) ?? Only.GetValueOrDefault(name);
+    public static SettingDefinition? Find(string name) => SettingTable.Broker.Find(name) ?? RunTimeOnlyByName.GetValueOrDefault(name);
 
     /// <summary>Whether the setting is reported only when it is set.</summary>
-    public static bool IsTemporary(string name) => Only.ContainsKey(name) || IsOfListener(name);
+    public static bool IsTemporary(string name) => RunTimeOnlyByName.ContainsKey(name) || HasListenerPrefix(name);
 
-    private static bool IsOfListener(string name) => ListenerSettings.WithoutPrefix(name) is not null;
+    private static bool HasListenerPrefix(string name) => ListenerSettings.WithoutPrefix(name) is not null;
 }

@@ -27,23 +27,23 @@ public sealed class FailureTimeouts
     public FailureTimeouts(StaticSettings settings)
     {
         _settings = settings;
-        var fetchMs = Read("controller.quorum.fetch.timeout.ms", BuiltInFetchMs);
-        var electionMs = Read("controller.quorum.election.timeout.ms", BuiltInElectionMs);
+        var fetchMs = ReadClampedMs("controller.quorum.fetch.timeout.ms", BuiltInFetchMs);
+        var electionMs = ReadClampedMs("controller.quorum.election.timeout.ms", BuiltInElectionMs);
         QuorumFetch = Ms(fetchMs);
         QuorumElection = Ms(electionMs);
-        QuorumRequest = Ms(Read("controller.quorum.request.timeout.ms", BuiltInRequestMs));
-        QuorumElectionBackoffMax = Ms(Read("controller.quorum.election.backoff.max.ms", 300));
+        QuorumRequest = Ms(ReadClampedMs("controller.quorum.request.timeout.ms", BuiltInRequestMs));
+        QuorumElectionBackoffMax = Ms(ReadClampedMs("controller.quorum.election.backoff.max.ms", 300));
         // A follower needs several attempts before its fetch timeout ends.
-        QuorumRetryBackoff = Ms(Read("controller.quorum.retry.backoff.ms", 50, min: 10, max: fetchMs / 4));
-        HeartbeatInterval = Ms(Read("broker.heartbeat.interval.ms", 300));
+        QuorumRetryBackoff = Ms(ReadClampedMs("controller.quorum.retry.backoff.ms", 50, min: 10, max: fetchMs / 4));
+        HeartbeatInterval = Ms(ReadClampedMs("broker.heartbeat.interval.ms", 300));
 
         const string sessionName = "broker.session.timeout.ms";
-        var isLengthened = fetchMs > BuiltInFetchMs || electionMs > BuiltInElectionMs || FindSet(sessionName) > BuiltInSessionMs;
+        var isLengthened = fetchMs > BuiltInFetchMs || electionMs > BuiltInElectionMs || FindConfiguredMs(sessionName) > BuiltInSessionMs;
         var detectionMs = (int)CheckQuorum.TotalMilliseconds + MarginMs;
         // An election takes up to twice its timeout, and should not affect clients.
         var maxElectionLength = 2 * electionMs;
         var minSessionMs = isLengthened ? detectionMs + maxElectionLength : BuiltInSessionMs;
-        var sessionMs = Read(sessionName, minSessionMs, minSessionMs, Math.Max(minSessionMs, MaxMs));
+        var sessionMs = ReadClampedMs(sessionName, minSessionMs, minSessionMs, Math.Max(minSessionMs, MaxMs));
         Session = Ms(sessionMs);
         ControllerContact = Ms(isLengthened ? sessionMs - detectionMs : maxElectionLength);
         // By default, this is four times the interval between a node's quorum requests, and ends before the heartbeats' timeout.
@@ -90,11 +90,11 @@ public sealed class FailureTimeouts
 
     private static TimeSpan Ms(int ms) => TimeSpan.FromMilliseconds(ms);
 
-    private int? FindSet(string name) => _settings.FindSet(name) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
+    private int? FindConfiguredMs(string name) => _settings.FindSet(name) is { } text ? int.Parse(text, CultureInfo.InvariantCulture) : null;
 
-    private int Read(string name, int builtIn, int? min = null, int max = MaxMs)
+    private int ReadClampedMs(string name, int builtIn, int? min = null, int max = MaxMs)
     {
-        var configured = FindSet(name) ?? builtIn;
+        var configured = FindConfiguredMs(name) ?? builtIn;
         var effective = Math.Clamp(configured, min ?? builtIn, max);
         if (effective != configured)
         {

@@ -16,12 +16,12 @@ public static class GroupSettingRules
             var rest = name[dot..].Replace(".num.", ".", StringComparison.Ordinal);
             var min = $"group.{name[..dot]}.min{rest}";
             var max = $"group.{name[..dot]}.max{rest}";
-            if (SettingTable.Broker.Find(min) is not null && Number(value) < brokers.GetLong(min))
+            if (SettingTable.Broker.Find(min) is not null && ParseNumber(value) < brokers.GetLong(min))
             {
                 return $"{name} must be greater than or equal to {min}";
             }
 
-            if (SettingTable.Broker.Find(max) is not null && Number(value) > brokers.GetLong(max))
+            if (SettingTable.Broker.Find(max) is not null && ParseNumber(value) > brokers.GetLong(max))
             {
                 return $"{name} must be less than or equal to {max}";
             }
@@ -40,8 +40,8 @@ public static class GroupSettingRules
         return null;
 
         long GetEffectiveValue(string name) =>
-            Number(configs.GetValueOrDefault(name) ?? brokers.GetString($"group.{name}"));
+            ParseNumber(configs.GetValueOrDefault(name) ?? brokers.GetString($"group.{name}"));
     }
 
-    private static long Number(string value) => long.Parse(value, CultureInfo.InvariantCulture);
+    private static long ParseNumber(string value) => long.Parse(value, CultureInfo.InvariantCulture);
 }

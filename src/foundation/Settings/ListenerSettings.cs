@@ -46,7 +46,7 @@ public static class ListenerSettings
 
         for (var dot = name.IndexOf('.', Prefix.Length); dot > Prefix.Length; dot = name.IndexOf('.', dot + 1))
         {
-            if (brokerSettings.TryGetValue(name[(dot + 1)..], out var definition) && IsOfListeners(definition.Name))
+            if (brokerSettings.TryGetValue(name[(dot + 1)..], out var definition) && CanBeSetPerListener(definition.Name))
             {
                 return definition;
             }
@@ -55,7 +55,7 @@ public static class ListenerSettings
         return null;
     }
 
-    private static bool IsOfListeners(string setting) =>
+    private static bool CanBeSetPerListener(string setting) =>
         setting.StartsWith("ssl.", StringComparison.Ordinal)
         || setting.StartsWith("sasl.", StringComparison.Ordinal)
         || setting == "connections.max.reauth.ms"

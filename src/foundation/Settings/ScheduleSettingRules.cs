@@ -9,7 +9,7 @@ public static class ScheduleSettingRules
     /// <summary>A scheduler that reads a schedule must still find its tombstone, however long the reading takes.</summary>
     private const long MinDeleteRetentionMs = 3_600_000;
 
-    private static readonly string[] OfTarget =
+    private static readonly string[] TargetOnlySettings =
         ["confluent.key.schema.validation", "confluent.value.schema.validation", KeyIndexes.Setting, KeyIndexes.ConditionalOnlySetting];
 
     /// <param name="configs">All settings of a topic. Values have passed <see cref="TopicSettingRules.Check"/>.</param>
@@ -46,7 +46,7 @@ public static class ScheduleSettingRules
             return "A schedule topic cannot take the dead letters of share groups, because brokers write those unchecked.";
         }
 
-        if (Array.Find(OfTarget, name => TopicSettingRules.IsTrue(configs, name)) is { } misplaced)
+        if (Array.Find(TargetOnlySettings, name => TopicSettingRules.IsTrue(configs, name)) is { } misplaced)
         {
             return $"{misplaced} cannot be set on a schedule topic. Its records are checked by the settings of its target.";
         }

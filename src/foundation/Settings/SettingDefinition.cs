@@ -41,7 +41,7 @@ public sealed record SettingDefinition(string Name, SettingType Type, string? De
 
         return Type switch
         {
-            SettingType.Boolean => bool.TryParse(value, out _) ? null : Wrong(value, "expected true or false"),
+            SettingType.Boolean => bool.TryParse(value, out _) ? null : DescribeInvalidValue(value, "expected true or false"),
             SettingType.Short => CheckNumber(value, short.MinValue, short.MaxValue),
             SettingType.Int => CheckNumber(value, int.MinValue, int.MaxValue),
             SettingType.Long => CheckNumber(value, long.MinValue, long.MaxValue),
@@ -72,12 +72,12 @@ public sealed record SettingDefinition(string Name, SettingType Type, string? De
     {
         if (!long.TryParse(value.Trim(), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out var number) || number < min || number > max)
         {
-            return Wrong(value, $"not a number of type {Type.ToString().ToUpperInvariant()}");
+            return DescribeInvalidValue(value, $"not a number of type {Type.ToString().ToUpperInvariant()}");
         }
 
         if (Valid == "gzip-level")
         {
-            return number is -1 or (>= 1 and <= 9) ? null : Wrong(value, "value must be -1 or from 1 to 9");
+            return number is -1 or (>= 1 and <= 9) ? null : DescribeInvalidValue(value, "value must be -1 or from 1 to 9");
         }
 
         return CheckRange(value, number);
@@ -87,7 +87,7 @@ public sealed record SettingDefinition(string Name, SettingType Type, string? De
     {
         if (!double.TryParse(value.Trim(), NumberStyles.Float, CultureInfo.InvariantCulture, out var number))
         {
-            return Wrong(value, "not a number of type DOUBLE");
+            return DescribeInvalidValue(value, "not a number of type DOUBLE");
         }
 
         return CheckRange(value, number);
@@ -103,15 +103,15 @@ public sealed record SettingDefinition(string Name, SettingType Type, string? De
 
         var minText = Valid[..dots];
         // Written so that NaN is below every bound.
-        if (Bound(minText) is { } min && !(number >= min))
+        if (ParseBound(minText) is { } min && !(number >= min))
         {
-            return Wrong(value, $"value must be at least {minText}");
+            return DescribeInvalidValue(value, $"value must be at least {minText}");
         }
 
         var maxText = Valid[(dots + 2)..];
-        if (Bound(maxText) is { } max && number > max)
+        if (ParseBound(maxText) is { } max && number > max)
         {
-            return Wrong(value, $"value must be no more than {maxText}");
+            return DescribeInvalidValue(value, $"value must be no more than {maxText}");
         }
 
         return null;
@@ -124,13 +124,13 @@ public sealed record SettingDefinition(string Name, SettingType Type, string? De
         var members = parts.Length > 1 ? parts[1].Split(',') : [];
         return rule switch
         {
-            "in" when !members.Contains(value) => Wrong(value, $"string must be one of: {string.Join(", ", members)}"),
+            "in" when !members.Contains(value) => DescribeInvalidValue(value, $"string must be one of: {string.Join(", ", members)}"),
             "in-any-case" when !members.Contains(value, StringComparer.OrdinalIgnoreCase) =>
-                Wrong(value, $"string must be one of: {string.Join(", ", members)}"),
-            "nonempty" when value.Length == 0 => Wrong(value, "string must be non-empty"),
+                DescribeInvalidValue(value, $"string must be one of: {string.Join(", ", members)}"),
+            "nonempty" when value.Length == 0 => DescribeInvalidValue(value, "string must be non-empty"),
             "offset-reset" when !IsOffsetReset(value) =>
-                Wrong(value, "must be latest, earliest, or by_duration: with a duration of ISO 8601, such as by_duration:PT1H"),
-            "throttled-replicas" when !IsThrottledReplica(value) => Wrong(value, "must be * or a list of partition:broker pairs"),
+                DescribeInvalidValue(value, "must be latest, earliest, or by_duration: with a duration of ISO 8601, such as by_duration:PT1H"),
+            "throttled-replicas" when !IsThrottledReplica(value) => DescribeInvalidValue(value, "must be * or a list of partition:broker pairs"),
             _ => null,
         };
     }
@@ -165,9 +165,9 @@ public sealed record SettingDefinition(string Name, SettingType Type, string? De
         _ => false,
     };
 
-    private static double? Bound(string text) => text.Length == 0 ? null : double.Parse(text, CultureInfo.InvariantCulture);
+    private static double? ParseBound(string text) => text.Length == 0 ? null : double.Parse(text, CultureInfo.InvariantCulture);
 
-    private string Wrong(string value, string reason)
+    private string DescribeInvalidValue(string value, string reason)
     {
         var displayValue = IsSensitive ? "[hidden]" : value;
         return $"Invalid value {displayValue} for configuration {Name}: {reason}";

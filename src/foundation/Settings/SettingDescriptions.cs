@@ -12,7 +12,7 @@ public sealed record SettingDescription(string Text, string? UnsetValue = null)
 /// <summary>The descriptions of all settings that have an effect, from <c>Descriptions.table</c>.</summary>
 public static class SettingDescriptions
 {
-    private static readonly FrozenDictionary<(SettingTable Table, string Name), SettingDescription> All = Load().ToFrozenDictionary();
+    private static readonly FrozenDictionary<(SettingTable Table, string Name), SettingDescription> All = LoadDescriptions().ToFrozenDictionary();
 
     /// <param name="name">For a broker, also with a listener's prefix.</param>
     /// <returns>Null if the setting is unknown, or has no effect.</returns>
@@ -32,7 +32,7 @@ public static class SettingDescriptions
         return unprefixed is null ? null : All.GetValueOrDefault((table, unprefixed));
     }
 
-    private static Dictionary<(SettingTable Table, string Name), SettingDescription> Load()
+    private static Dictionary<(SettingTable Table, string Name), SettingDescription> LoadDescriptions()
     {
         var tables = new Dictionary<string, SettingTable>
         {
@@ -53,14 +53,14 @@ public static class SettingDescriptions
             {
                 var unless = index == 0 ? "" : $", unless {string.Join(" or ", synonyms.Take(index))} is set";
                 descriptions.Add(
-                    (SettingTable.Broker, synonym), new SettingDescription($"{text} The default of each {kind}'s {name}{UnitOf(synonym)}{unless}."));
+                    (SettingTable.Broker, synonym), new SettingDescription($"{text} The default of each {kind}'s {name}{DescribeUnit(synonym)}{unless}."));
             }
         }
 
         return descriptions;
     }
 
-    private static string UnitOf(string name)
+    private static string DescribeUnit(string name)
     {
         var unit = name.Split('.')[^1];
         return unit is ("hours" or "minutes") ? $", in {unit}" : "";

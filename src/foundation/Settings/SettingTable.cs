@@ -9,12 +9,12 @@ public sealed class SettingTable
     private const string BrokerFile = "BrokerSettings.table";
 
     private readonly FrozenDictionary<string, SettingDefinition> _byName;
-    private readonly bool _isOfBrokers;
+    private readonly bool _isBrokerTable;
 
     private SettingTable(IEnumerable<SettingDefinition> definitions, bool isOfBrokers)
     {
         _byName = definitions.ToFrozenDictionary(definition => definition.Name);
-        _isOfBrokers = isOfBrokers;
+        _isBrokerTable = isOfBrokers;
     }
 
     public static SettingTable Topic { get; } = Load("TopicSettings.table");
@@ -34,12 +34,12 @@ public sealed class SettingTable
             return definition;
         }
 
-        if (!_isOfBrokers)
+        if (!_isBrokerTable)
         {
             return null;
         }
 
-        return ListenerSettings.Find(name, _byName) ?? OfProvider(name);
+        return ListenerSettings.Find(name, _byName) ?? FindProviderSetting(name);
     }
 
     /// <summary>The message about a name that this table does not have, with the nearest one that it has.</summary>
@@ -50,7 +50,7 @@ public sealed class SettingTable
     /// <summary>What follows Kafka's own message about an unknown name; empty if no name is near.</summary>
     public string Suggest(string name) => Spelling.Suggest(name, _byName.Keys) is { Length: > 0 } suggestion ? $".{suggestion}" : "";
 
-    private static SettingDefinition? OfProvider(string name)
+    private static SettingDefinition? FindProviderSetting(string name)
     {
         if (!name.StartsWith("config.providers.", StringComparison.Ordinal))
         {
@@ -64,9 +64,9 @@ public sealed class SettingTable
         return isKnown ? new SettingDefinition(name, SettingType.String, null, "", []) : null;
     }
 
-    private static SettingTable Load(string file) => new(EmbeddedTable.Read(file).Select(Parse), isOfBrokers: file == BrokerFile);
+    private static SettingTable Load(string file) => new(EmbeddedTable.Read(file).Select(ParseDefinition), isOfBrokers: file == BrokerFile);
 
-    private static SettingDefinition Parse(string line)
+    private static SettingDefinition ParseDefinition(string line)
     {
         var cells = line.Split(" |", StringSplitOptions.TrimEntries);
         var type = Enum.Parse<SettingType>(cells[1], ignoreCase: true);

@@ -6,10 +6,10 @@ namespace Milena.Settings;
 /// <summary>The broker settings a node was started with: what its configuration sets, over Kafka's defaults.</summary>
 public sealed class StaticSettings
 {
-    private readonly FrozenDictionary<string, string> _set;
+    private readonly FrozenDictionary<string, string> _configuredValues;
 
     /// <param name="set">Kafka's names and their values, already checked with <see cref="Check"/>.</param>
-    public StaticSettings(IEnumerable<KeyValuePair<string, string>> set) => _set = set.ToFrozenDictionary();
+    public StaticSettings(IEnumerable<KeyValuePair<string, string>> set) => _configuredValues = set.ToFrozenDictionary();
 
     /// <summary>The longest time that timers accept. Kafka writes "never" as the largest long.</summary>
     private const long MaxMs = int.MaxValue - 1L;
@@ -17,16 +17,16 @@ public sealed class StaticSettings
     public static StaticSettings Defaults { get; } = new([]);
 
     /// <summary>The names that the configuration sets.</summary>
-    public IEnumerable<string> SetNames => _set.Keys;
+    public IEnumerable<string> SetNames => _configuredValues.Keys;
 
     /// <summary>The node's id; -1 for settings that belong to no node.</summary>
     public int NodeId => FindSet("node.id") is null ? -1 : GetInt("node.id");
 
     /// <returns>Null when the value is set neither here nor by default.</returns>
-    public string? Find(string name) => _set.GetValueOrDefault(name) ?? Definition(name).Default;
+    public string? Find(string name) => _configuredValues.GetValueOrDefault(name) ?? GetDefinition(name).Default;
 
     /// <summary>The value that the configuration sets, null where it leaves the default.</summary>
-    public string? FindSet(string name) => _set.GetValueOrDefault(name);
+    public string? FindSet(string name) => _configuredValues.GetValueOrDefault(name);
 
     public string GetString(string name) =>
         Find(name) ?? throw new InvalidOperationException($"The setting {name} has neither a value nor a default.");
@@ -50,6 +50,6 @@ public sealed class StaticSettings
         return definition.Check(value);
     }
 
-    private static SettingDefinition Definition(string name) =>
+    private static SettingDefinition GetDefinition(string name) =>
         SettingTable.Broker.Find(name) ?? throw new ArgumentException($"There is no broker setting {name}.", nameof(name));
 }

@@ -16,7 +16,7 @@ public static class TopicSettingRules
     private const long SameAsTotalRetention = -2;
 
     /// <summary>Settings whose feature does not exist here yet, each with the only accepted value, which turns the feature off.</summary>
-    private static readonly Dictionary<string, string> Rejected = new()
+    private static readonly Dictionary<string, string> UnsupportedSettings = new()
     {
         ["remote.log.delete.on.disable"] = "false",
     };
@@ -48,7 +48,7 @@ public static class TopicSettingRules
                 + $"before, and an offset for each partition. The list may have {TopicForks.MaxLength} characters.";
         }
 
-        if (Rejected.TryGetValue(name, out var requiredValue)
+        if (UnsupportedSettings.TryGetValue(name, out var requiredValue)
             && !value!.Trim().Equals(requiredValue, StringComparison.OrdinalIgnoreCase))
         {
             return $"{name} is not supported by this version of Milena: it must stay '{requiredValue}'.";
@@ -57,7 +57,7 @@ public static class TopicSettingRules
         return null;
     }
 
-    private const string Tiered = "remote.storage.enable";
+    private const string RemoteStorageEnable = "remote.storage.enable";
     private const string CopyDisable = "remote.log.copy.disable";
 
     /// <summary>Rules for tiered storage, with Kafka's error messages.</summary>
@@ -65,9 +65,9 @@ public static class TopicSettingRules
     /// <param name="configs">The topic's new settings. Values have passed <see cref="Check"/>.</param>
     public static string? CheckTier(IReadOnlyDictionary<string, string> before, IReadOnlyDictionary<string, string> configs, StaticSettings brokers)
     {
-        if (!IsTrue(configs, Tiered))
+        if (!IsTrue(configs, RemoteStorageEnable))
         {
-            if (IsTrue(before, Tiered))
+            if (IsTrue(before, RemoteStorageEnable))
             {
                 return $"A topic with remote storage cannot simply turn it off. Set {CopyDisable}=true to stop copying.";
             }

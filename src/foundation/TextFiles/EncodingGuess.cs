@@ -37,7 +37,7 @@ public sealed record EncodingGuess(Encoding Encoding, string? Notice)
             return new EncodingGuess(Encoding.UTF8, null);
         }
 
-        var words = WordsOf(open, cancellation);
+        var words = ReadNonAsciiWords(open, cancellation);
         var utf8WordCount = words.RemoveAll(word => Utf8.IsValid(word));
         if (utf8WordCount >= words.Count)
         {
@@ -57,7 +57,7 @@ public sealed record EncodingGuess(Encoding Encoding, string? Notice)
 
         return new EncodingGuess(encoding, $"It is not in UTF-8 (line {line}), and is read as {encoding.WebName}")
         {
-            Example = ExampleOf(words, encoding),
+            Example = ChooseExample(words, encoding),
         };
     }
 
@@ -65,17 +65,17 @@ public sealed record EncodingGuess(Encoding Encoding, string? Notice)
     /// <returns>A garbled word, if most words beyond ASCII are in UTF-8; else null.</returns>
     public static string? FindGarbled(Func<Stream> open, Encoding codePage, CancellationToken cancellation = default)
     {
-        var words = WordsOf(open, cancellation);
+        var words = ReadNonAsciiWords(open, cancellation);
         var utf8Words = words.FindAll(word => Utf8.IsValid(word));
-        return utf8Words.Count * 2 >= words.Count ? ExampleOf(utf8Words, codePage) : null;
+        return utf8Words.Count * 2 >= words.Count ? ChooseExample(utf8Words, codePage) : null;
     }
 
     /// <summary>Prefers a word to a single character, which says less about the encoding.</summary>
-    private static string? ExampleOf(List<byte[]> words, Encoding encoding) =>
+    private static string? ChooseExample(List<byte[]> words, Encoding encoding) =>
         words.OrderBy(word => word.Length == 1).Select(word => string.Concat(encoding.GetString(word).Take(MaxExampleLength))).FirstOrDefault();
 
     /// <summary>The distinct words that have bytes beyond ASCII, in the order of the text.</summary>
-    private static List<byte[]> WordsOf(Func<Stream> open, CancellationToken cancellation)
+    private static List<byte[]> ReadNonAsciiWords(Func<Stream> open, CancellationToken cancellation)
     {
         using var text = open();
         var block = new byte[BlockBytes];

@@ -12,7 +12,7 @@ public static class Encodings
     private static readonly UTF32Encoding BigEndianUtf32 = new(bigEndian: true, byteOrderMark: true);
 
     /// <summary>Java's names that .NET does not know.</summary>
-    private static readonly Dictionary<string, string> OfJava = new(StringComparer.OrdinalIgnoreCase)
+    private static readonly Dictionary<string, string> JavaAliases = new(StringComparer.OrdinalIgnoreCase)
     {
         ["UTF8"] = "utf-8",
         ["ISO8859_1"] = "iso-8859-1",
@@ -27,7 +27,7 @@ public static class Encodings
     /// <returns>Null if there is none.</returns>
     public static Encoding? Find(string name)
     {
-        name = OfJava.GetValueOrDefault(name, name);
+        name = JavaAliases.GetValueOrDefault(name, name);
         try
         {
             if (name.StartsWith("cp", StringComparison.OrdinalIgnoreCase)
@@ -98,7 +98,7 @@ public static class Encodings
     }
 
     /// <summary>The same encoding, which decodes invalid bytes as the fallback says.</summary>
-    internal static Encoding With(Encoding encoding, DecoderFallback fallback)
+    internal static Encoding WithFallback(Encoding encoding, DecoderFallback fallback)
     {
         var copy = (Encoding)encoding.Clone();
         copy.DecoderFallback = fallback;

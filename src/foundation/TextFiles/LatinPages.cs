@@ -6,10 +6,10 @@ namespace Milena.TextFiles;
 internal static class LatinPages
 {
     /// <summary>Signs that stand beside or within words in any language.</summary>
-    private const string Signs = "’‘´·–—…\u00A0\u00AD°«»“”®™©§€×÷±•";
+    private const string CommonSymbols = "’‘´·–—…\u00A0\u00AD°«»“”®™©§€×÷±•";
 
     /// <summary>Signs of Windows-1252 that hardly ever follow a letter. DOS and the Macintosh have letters in their places.</summary>
-    private const string Rare = "‚ƒ„†‡ˆ‰‹˜Ÿ";
+    private const string RareSymbols = "‚ƒ„†‡ˆ‰‹˜Ÿ";
 
     /// <summary>Between two readings that both look like words, a language must explain so many words more than any western one.</summary>
     private const int Margin = 3;
@@ -22,7 +22,7 @@ internal static class LatinPages
     private static readonly string[] CentralAlphabets = ["ąćęłńóśźż", "áčďéěíňóřšťúůýž", "áäčďéíľňóôšťúýž", "áéíóöőúüű", "čćđšž", "ăâîşţ"];
 
     /// <summary>Of pages that fit equally, the first is chosen.</summary>
-    private static readonly (string Page, string[] Alphabets)[] Others =
+    private static readonly (string Page, string[] Alphabets)[] CandidatePages =
     [
         ("windows-1250", CentralAlphabets),
         ("iso-8859-2", CentralAlphabets),
@@ -57,13 +57,13 @@ internal static class LatinPages
         // Portuguese has õ only before e. Elsewhere it is Estonian, or the byte of Hungarian ő.
         var normalizedWords = westernWords.ConvertAll(word => word.Replace("õe", "oe", StringComparison.OrdinalIgnoreCase));
         var best = isMalformed ? null : Western;
-        var scoreToBeat = isMalformed ? 0 : MaxThatFit(normalizedWords, WesternAlphabets) + Margin - 1;
-        foreach (var (page, alphabets) in Others)
+        var scoreToBeat = isMalformed ? 0 : CountFittingWords(normalizedWords, WesternAlphabets) + Margin - 1;
+        foreach (var (page, alphabets) in CandidatePages)
         {
             var encoding = Encodings.Find(page)!;
             var decodedWords = words.Select(encoding.GetString).ToList();
             var allowedAlphabets = isMalformed ? [string.Concat(alphabets)] : alphabets;
-            var score = MaxThatFit(decodedWords, allowedAlphabets);
+            var score = CountFittingWords(decodedWords, allowedAlphabets);
             var differingWords = decodedWords.Where((word, i) => word != westernWords[i]).Count();
             var canReplaceWestern = isMalformed || differingWords >= Margin;
             if (score > scoreToBeat && IsAtLeast90Percent(score, words.Count) && canReplaceWestern)
@@ -79,32 +79,32 @@ internal static class LatinPages
     private static bool FitsMacintosh(IReadOnlyList<byte[]> words, List<string> westernWords)
     {
         string[] anyWestern = [string.Concat(WesternAlphabets)];
-        var score = MaxThatFit([.. words.Select(Macintosh.GetString)], anyWestern);
-        return IsAtLeast90Percent(score, words.Count) && score >= MaxThatFit(westernWords, anyWestern);
+        var score = CountFittingWords([.. words.Select(Macintosh.GetString)], anyWestern);
+        return IsAtLeast90Percent(score, words.Count) && score >= CountFittingWords(westernWords, anyWestern);
     }
 
     private static bool IsAtLeast90Percent(int count, int total) => count * 10 >= total * 9;
 
     /// <returns>The count for the alphabet that fits best.</returns>
-    private static int MaxThatFit(List<string> words, string[] alphabets) =>
-        alphabets.Max(alphabet => words.Count(word => FitsAlphabet(word, alphabet) && !HasMisplaced(word)));
+    private static int CountFittingWords(List<string> words, string[] alphabets) =>
+        alphabets.Max(alphabet => words.Count(word => FitsAlphabet(word, alphabet) && !HasMisplacedCharacter(word)));
 
     private static bool FitsAlphabet(string word, string alphabet) => word.All(character =>
         IsLanguageNeutral(character)
         || alphabet.Contains(character)
         || alphabet.Contains(char.ToLowerInvariant(character)));
 
-    private static bool IsLanguageNeutral(char character) => char.IsAscii(character) || Signs.Contains(character);
+    private static bool IsLanguageNeutral(char character) => char.IsAscii(character) || CommonSymbols.Contains(character);
 
     private static bool IsMalformed(string word)
     {
-        if (HasMisplaced(word))
+        if (HasMisplacedCharacter(word))
         {
             return true;
         }
 
         // Other scripts become words without any ASCII letter, or long runs of accents.
-        var distinctLetters = word.Where(character => !Signs.Contains(character)).Distinct().Count();
+        var distinctLetters = word.Where(character => !CommonSymbols.Contains(character)).Distinct().Count();
         var lacksAsciiLetters = distinctLetters >= 3 && !word.Any(char.IsAsciiLetter);
         return lacksAsciiLetters || HasLongAccentRun(word);
     }
@@ -125,7 +125,7 @@ internal static class LatinPages
     }
 
     /// <summary>Whether a word has a control character, a symbol between letters, or an accented capital behind a small letter.</summary>
-    private static bool HasMisplaced(string word)
+    private static bool HasMisplacedCharacter(string word)
     {
         for (var i = 0; i < word.Length; i++)
         {
@@ -137,7 +137,7 @@ internal static class LatinPages
 
             var previous = i > 0 ? word[i - 1] : ' ';
             var next = i + 1 < word.Length ? word[i + 1] : ' ';
-            var isRareAfterLetter = char.IsLetter(previous) && Rare.Contains(character);
+            var isRareAfterLetter = char.IsLetter(previous) && RareSymbols.Contains(character);
             var isSymbolBetweenLetters = char.IsLetter(previous) && !char.IsLetter(character) && char.IsLetter(next);
             var isUpperAfterLower = char.IsLower(previous) && previous is not ('ß' or 'µ') && char.IsUpper(character);
             if (char.IsControl(character) || isRareAfterLetter || isSymbolBetweenLetters || isUpperAfterLower)

@@ -63,7 +63,7 @@ public static class TextFile
     public static string DecodeUnicode(ReadOnlySpan<byte> file, Comments? comments, out int? invalidLine)
     {
         var encoding = Encodings.FindWide(file) ?? Encoding.UTF8;
-        var text = Encodings.With(encoding, Marking).GetString(file).TrimStart('\uFEFF');
+        var text = Encodings.WithFallback(encoding, Marking).GetString(file).TrimStart('\uFEFF');
         if (!text.Contains(Invalid))
         {
             invalidLine = null;

@@ -24,21 +24,21 @@ public sealed class UnicodeLines : TextReader
             usual = Encodings.FindWide(head[..count]) ?? usual;
         }
 
-        _reader = new StreamReader(stream, Encodings.With(usual ?? Encoding.UTF8, TextFile.Marking), leaveOpen: true);
+        _reader = new StreamReader(stream, Encodings.WithFallback(usual ?? Encoding.UTF8, TextFile.Marking), leaveOpen: true);
     }
 
     /// <summary>The number of the line that was read last, from 1.</summary>
     public long Line { get; private set; }
 
     /// <inheritdoc/>
-    public override string? ReadLine() => Checked(_reader.ReadLine());
+    public override string? ReadLine() => CountAndValidateLine(_reader.ReadLine());
 
     /// <inheritdoc/>
     public override async Task<string?> ReadLineAsync() => await ReadLineAsync(CancellationToken.None).ConfigureAwait(false);
 
     /// <inheritdoc/>
     public override async ValueTask<string?> ReadLineAsync(CancellationToken cancellationToken) =>
-        Checked(await _reader.ReadLineAsync(cancellationToken).ConfigureAwait(false));
+        CountAndValidateLine(await _reader.ReadLineAsync(cancellationToken).ConfigureAwait(false));
 
     /// <summary>Not supported, because only whole lines are checked.</summary>
     /// <exception cref="NotSupportedException">Always.</exception>
@@ -51,7 +51,7 @@ public sealed class UnicodeLines : TextReader
         base.Dispose(disposing);
     }
 
-    private string? Checked(string? line)
+    private string? CountAndValidateLine(string? line)
     {
         if (line is null)
         {

@@ -12,10 +12,10 @@ public static partial class JavaProperties
     /// <summary>Reads the text of a properties file.</summary>
     /// <returns>Each key with its value, in the order of the text; a key that stands twice comes twice.</returns>
     /// <exception cref="FormatException">An escape is not valid; the message names the line.</exception>
-    public static IEnumerable<KeyValuePair<string, string>> Parse(string text) => LogicalLines(text).Select(line => Split(line.Text, line.Number));
+    public static IEnumerable<KeyValuePair<string, string>> Parse(string text) => ReadLogicalLines(text).Select(line => ParseProperty(line.Text, line.Number));
 
     /// <summary>The lines that are neither comments nor empty. A line that ends in a backslash is joined with the next.</summary>
-    private static IEnumerable<(string Text, int Number)> LogicalLines(string text)
+    private static IEnumerable<(string Text, int Number)> ReadLogicalLines(string text)
     {
         var reader = new StringReader(text);
         var joined = new StringBuilder();
@@ -52,7 +52,7 @@ public static partial class JavaProperties
     }
 
     /// <summary>A key ends at the first '=', ':' or blank that is not escaped; blanks around the separator belong to neither side.</summary>
-    private static KeyValuePair<string, string> Split(string line, int lineNumber)
+    private static KeyValuePair<string, string> ParseProperty(string line, int lineNumber)
     {
         var end = 0;
         while (end < line.Length && line[end] is not ('=' or ':' or ' ' or '\t' or '\f'))

@@ -25,15 +25,15 @@ public sealed partial class SecretProviders
     public SecretProviders(Func<string, string?> setting, Action<string> warn)
     {
         _warn = warn;
-        foreach (var name in Split(setting(Setting)))
+        foreach (var name in SplitList(setting(Setting)))
         {
             var prefix = $"{Setting}.{name}";
             var type = setting($"{prefix}.class") ?? throw new FormatException($"{Setting} names {name}, and {prefix}.class is missing.");
             _byName[name] = type[(type.LastIndexOf('.') + 1)..] switch
             {
-                "FileConfigProvider" => WithinPaths($"{prefix}.param.allowed.paths", setting, ReadProperty),
-                "DirectoryConfigProvider" => WithinPaths($"{prefix}.param.allowed.paths", setting, ReadFile),
-                "EnvVarConfigProvider" => WithinPattern($"{prefix}.param.allowlist.pattern", setting),
+                "FileConfigProvider" => RestrictToAllowedPaths($"{prefix}.param.allowed.paths", setting, ReadProperty),
+                "DirectoryConfigProvider" => RestrictToAllowedPaths($"{prefix}.param.allowed.paths", setting, ReadFile),
+                "EnvVarConfigProvider" => CreateEnvironmentProvider($"{prefix}.param.allowlist.pattern", setting),
                 _ => throw new FormatException(
                     $"'{type}' is no value for {prefix}.class: it takes FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider."),
             };
@@ -49,13 +49,13 @@ public sealed partial class SecretProviders
     /// <summary>The value with the secrets that it refers to. References to unknown providers stay as they are.</summary>
     /// <exception cref="FormatException">A secret is missing, is not allowed, or cannot be read.</exception>
     public string Resolve(string value) =>
-        _byName.Count > 0 && value.Contains("${", StringComparison.Ordinal) ? Reference().Replace(value, Find) : value;
+        _byName.Count > 0 && value.Contains("${", StringComparison.Ordinal) ? Reference().Replace(value, ResolveReference) : value;
 
-    private static string[] Split(string? list) => (list ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+    private static string[] SplitList(string? list) => (list ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
-    private static Func<string, string, string?> WithinPaths(string name, Func<string, string?> setting, Func<string, string, string?> read)
+    private static Func<string, string, string?> RestrictToAllowedPaths(string name, Func<string, string?> setting, Func<string, string, string?> read)
     {
-        var allowedFolders = Split(setting(name)).Select(AsFolder).ToList();
+        var allowedFolders = SplitList(setting(name)).Select(AsFolder).ToList();
         return (path, key) =>
         {
             if (path.Length == 0)
@@ -76,7 +76,7 @@ public sealed partial class SecretProviders
         static string AsFolder(string path) => Path.GetFullPath(path).TrimEnd(Path.DirectorySeparatorChar) + Path.DirectorySeparatorChar;
     }
 
-    private Func<string, string, string?> WithinPattern(string name, Func<string, string?> setting)
+    private Func<string, string, string?> CreateEnvironmentProvider(string name, Func<string, string?> setting)
     {
         Regex? allowlist = null;
         try
@@ -137,7 +137,7 @@ public sealed partial class SecretProviders
         return null;
     }
 
-    private string Find(Match match)
+    private string ResolveReference(Match match)
     {
         if (!_byName.TryGetValue(match.Groups["provider"].Value, out var read))
         {

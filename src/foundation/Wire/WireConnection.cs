@@ -17,13 +17,13 @@ public sealed class WireConnection : IBrokerConnection
     private readonly string? _clientId;
     private readonly Stream _stream;
     private readonly ClientSecurity? _security;
-    private readonly SemaphoreSlim _sending = new(1, 1);
+    private readonly SemaphoreSlim _sendLock = new(1, 1);
     private readonly Queue<Pending> _pending = new();
-    private readonly Task _receiving;
+    private readonly Task _receiveLoop;
     private readonly ResponseTimeouts _timeouts = new(TimeProvider.System);
-    private Exception? _end;
+    private Exception? _closeReason;
     private int _correlationId;
-    private long _results;
+    private long _responseCount;
     private long? _logInAgainAt;
 
     private WireConnection(Stream stream, string? clientId, ClientSecurity? security)
@@ -31,7 +31,7 @@ public sealed class WireConnection : IBrokerConnection
         _stream = stream;
         _clientId = clientId;
         _security = security;
-        _receiving = SupervisedLoop.Ends(error => End(error)).RunAsync(ReceiveAsync, CancellationToken.None);
+        _receiveLoop = SupervisedLoop.Ends(error => Close(error)).RunAsync(ReceiveAsync, CancellationToken.None);
     }
 
     private sealed class Pending(int correlationId)
@@ -44,7 +44,7 @@ public sealed class WireConnection : IBrokerConnection
     public BrokerVersions Versions { get; private set; } = new([]);
 
     /// <inheritdoc/>
-    public bool IsClosed => Volatile.Read(ref _end) is not null;
+    public bool IsClosed => Volatile.Read(ref _closeReason) is not null;
 
     /// <summary>Connects to a broker, learns its versions, and logs in if there is a login.</summary>
     /// <param name="security">Null for a plain connection without a login.</param>
@@ -72,7 +72,7 @@ public sealed class WireConnection : IBrokerConnection
             throw new TimeoutException($"{host}:{port} did not respond within {timeout}.", e);
         }
 
-        var stream = await SecureAsync(socket, host, port, timeout, security, cancellation, deadline.Token)
+        var stream = await OpenStreamAsync(socket, host, port, timeout, security, cancellation, deadline.Token)
             .ConfigureAwait(false);
         var connection = new WireConnection(stream, clientId, security);
         try
@@ -80,7 +80,7 @@ public sealed class WireConnection : IBrokerConnection
             await connection.HandshakeAsync(timeout, cancellation).ConfigureAwait(false);
             if (security is { LogsIn: true })
             {
-                await connection.LogInFirstAsync(deadline.Token).WaitAsync(timeout, cancellation).ConfigureAwait(false);
+                await connection.LockAndLogInAsync(deadline.Token).WaitAsync(timeout, cancellation).ConfigureAwait(false);
             }
 
             return connection;
@@ -114,11 +114,11 @@ public sealed class WireConnection : IBrokerConnection
     /// <summary>Closes the connection; requests under way fail.</summary>
     public async ValueTask DisposeAsync()
     {
-        End(new ObjectDisposedException(nameof(WireConnection), "The connection was closed by this client."));
-        await _receiving.ConfigureAwait(false);
+        Close(new ObjectDisposedException(nameof(WireConnection), "The connection was closed by this client."));
+        await _receiveLoop.ConfigureAwait(false);
     }
 
-    private static async Task<Stream> SecureAsync(
+    private static async Task<Stream> OpenStreamAsync(
         Socket socket, string host, int port, TimeSpan timeout, ClientSecurity? security, CancellationToken cancellation,
         CancellationToken deadline)
     {
@@ -144,32 +144,32 @@ public sealed class WireConnection : IBrokerConnection
         Versions = BrokerVersions.Of(response.Message);
     }
 
-    private async Task LogInFirstAsync(CancellationToken cancellation)
+    private async Task LockAndLogInAsync(CancellationToken cancellation)
     {
-        await _sending.WaitAsync(cancellation).ConfigureAwait(false);
+        await _sendLock.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
             await LogInAsync(cancellation).ConfigureAwait(false);
         }
         finally
         {
-            _sending.Release();
+            _sendLock.Release();
         }
     }
 
     /// <summary>The caller must hold the send lock. Pending requests get their responses first.</summary>
     private async Task LogInAsync(CancellationToken cancellation)
     {
-        var lifetime = await _security!.LogInAsync(QueryAloneAsync, cancellation).ConfigureAwait(false);
+        var lifetime = await _security!.LogInAsync(SendLoginRequestAsync, cancellation).ConfigureAwait(false);
         _logInAgainAt = lifetime is { } time ? Environment.TickCount64 + (long)time.TotalMilliseconds : null;
     }
 
-    private async Task<IResponseMessage> QueryAloneAsync(ApiKey key, IRequestMessage request)
+    private async Task<IResponseMessage> SendLoginRequestAsync(ApiKey key, IRequestMessage request)
     {
         var version = VersionOf(key);
         var pending = new Pending(Interlocked.Increment(ref _correlationId));
         using var frame = Frames.Encode(key, version, pending.CorrelationId, _clientId, request);
-        Register(pending);
+        EnqueuePending(pending);
         await _stream.WriteAsync(frame.Written, CancellationToken.None).ConfigureAwait(false);
         var (buffer, length) = await pending.Task.ConfigureAwait(false);
         return Frames.Decode<IResponseMessage>(key, version, pending.CorrelationId, buffer.AsMemory(0, length));
@@ -191,7 +191,7 @@ public sealed class WireConnection : IBrokerConnection
         catch (TimeoutException)
         {
             var timeoutError = new TimeoutException($"The broker did not respond to {key} within {timeout}.");
-            End(timeoutError);
+            Close(timeoutError);
             throw timeoutError;
         }
 
@@ -203,7 +203,7 @@ public sealed class WireConnection : IBrokerConnection
         }
         catch (InvalidDataException e)
         {
-            End(e);
+            Close(e);
             throw;
         }
     }
@@ -218,7 +218,7 @@ public sealed class WireConnection : IBrokerConnection
     private async Task SendAsync(ApiKey key, short version, IRequestMessage request, Pending? pending, CancellationToken cancellation)
     {
         using var frame = Frames.Encode(key, version, pending?.CorrelationId ?? 0, _clientId, request);
-        await _sending.WaitAsync(cancellation).ConfigureAwait(false);
+        await _sendLock.WaitAsync(cancellation).ConfigureAwait(false);
         try
         {
             if (_logInAgainAt is { } due && Environment.TickCount64 >= due)
@@ -227,26 +227,26 @@ public sealed class WireConnection : IBrokerConnection
             }
 
             // The write cannot be cancelled: after a partial frame, the broker could not read the next request.
-            Register(pending);
+            EnqueuePending(pending);
             await _stream.WriteAsync(frame.Written, CancellationToken.None).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or ObjectDisposedException)
         {
-            throw End(new IOException($"The connection to the broker is lost: {e.Message}", e));
+            throw Close(new IOException($"The connection to the broker is lost: {e.Message}", e));
         }
         finally
         {
-            _sending.Release();
+            _sendLock.Release();
         }
     }
 
-    private void Register(Pending? pending)
+    private void EnqueuePending(Pending? pending)
     {
         lock (_pending)
         {
-            if (_end is not null)
+            if (_closeReason is not null)
             {
-                throw new IOException("The connection to the broker is closed.", _end);
+                throw new IOException("The connection to the broker is closed.", _closeReason);
             }
 
             if (pending is not null)
@@ -272,7 +272,7 @@ public sealed class WireConnection : IBrokerConnection
 
             var length = BinaryPrimitives.ReadInt32BigEndian(buffer.AsSpan(start));
             start += sizeof(int);
-            if (_results == 0 && length >> 16 == TlsAlert)
+            if (_responseCount == 0 && length >> 16 == TlsAlert)
             {
                 throw new InvalidDataException("The broker expects TLS (security.protocol=SSL or SASL_SSL).");
             }
@@ -283,14 +283,14 @@ public sealed class WireConnection : IBrokerConnection
             }
 
             var bufferedBytes = Math.Min(length, end - start);
-            var frame = await FillAsync(buffer.AsMemory(start, bufferedBytes), length).ConfigureAwait(false);
+            var frame = await ReadFrameAsync(buffer.AsMemory(start, bufferedBytes), length).ConfigureAwait(false);
             start += bufferedBytes;
-            OnResponse(frame, length);
+            CompleteNextRequest(frame, length);
         }
     }
 
     /// <summary>Reads a frame into its own array, which grows with the received bytes and not with the announced size.</summary>
-    private async Task<byte[]> FillAsync(ReadOnlyMemory<byte> beginning, int length)
+    private async Task<byte[]> ReadFrameAsync(ReadOnlyMemory<byte> beginning, int length)
     {
         var frame = BytePool.Rent(Math.Min(length, Math.Max(ReceiveBytes, beginning.Length)));
         beginning.CopyTo(frame);
@@ -327,13 +327,13 @@ public sealed class WireConnection : IBrokerConnection
         lock (_pending)
         {
             var isAwaitingResponse = _pending.Count > 0;
-            if (isAwaitingResponse && _results == 0 && _security is not { HasTls: true })
+            if (isAwaitingResponse && _responseCount == 0 && _security is not { HasTls: true })
             {
                 return "The broker closed the connection without a response, as one does that expects TLS (security.protocol=SSL or SASL_SSL).";
             }
 
             // The first response is that to ApiVersions, which needs no login.
-            if (isAwaitingResponse && _results == 1 && _security is not { LogsIn: true })
+            if (isAwaitingResponse && _responseCount == 1 && _security is not { LogsIn: true })
             {
                 return "The broker closed the connection at the first request, "
                     + "as one does that expects authentication (security.protocol=SASL_SSL or SASL_PLAINTEXT).";
@@ -349,7 +349,7 @@ public sealed class WireConnection : IBrokerConnection
         return (0, end - start);
     }
 
-    private void OnResponse(byte[] frame, int length)
+    private void CompleteNextRequest(byte[] frame, int length)
     {
         Pending? pending;
         lock (_pending)
@@ -359,24 +359,24 @@ public sealed class WireConnection : IBrokerConnection
                 throw new InvalidDataException("The broker responds without a request.");
             }
 
-            _results++;
+            _responseCount++;
         }
 
         pending.SetResult((frame, length));
     }
 
     /// <returns><paramref name="reason"/>.</returns>
-    private Exception End(Exception reason)
+    private Exception Close(Exception reason)
     {
         Pending[] pending;
         lock (_pending)
         {
-            if (_end is not null)
+            if (_closeReason is not null)
             {
                 return reason;
             }
 
-            _end = reason;
+            _closeReason = reason;
             pending = [.. _pending];
             _pending.Clear();
         }

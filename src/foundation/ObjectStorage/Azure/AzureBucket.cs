@@ -34,7 +34,7 @@ public sealed class AzureBucket : Bucket
         _http = settings.CreateHttpClient();
         try
         {
-            _container = Connect();
+            _container = CreateContainerClient();
         }
         catch (Exception e) when (e is FormatException or ArgumentException)
         {
@@ -62,7 +62,7 @@ public sealed class AzureBucket : Bucket
                 _ => new BlobRequestConditions { IfMatch = new ETag(condition.Tag) },
             },
         };
-        return RequestAsync(stop => _container.GetBlockBlobClient(key).UploadAsync(StreamOf(bytes), options, stop), bytes.Count, cancellation);
+        return RequestAsync(stop => _container.GetBlockBlobClient(key).UploadAsync(OpenStream(bytes), options, stop), bytes.Count, cancellation);
     }
 
     internal override Task<IPartWriter> BeginPartsAsync(string key, CancellationToken cancellation) =>
@@ -106,7 +106,7 @@ public sealed class AzureBucket : Bucket
         RequestFailedException { Status: not 0 } response => CreateRejection(response),
         RequestFailedException => StoreException.Unreachable(Where, error.InnerException ?? error),
         AuthenticationFailedException => new StoreException(
-            $"{Where} needs credentials, and none are found: {_names.Credentials}. ({FirstLineOf(error)})",
+            $"{Where} needs credentials, and none are found: {_names.Credentials}. ({GetFirstLine(error)})",
             isTemporary: error is not CredentialUnavailableException,
             error),
         _ => base.Explain(error),
@@ -114,8 +114,8 @@ public sealed class AzureBucket : Bucket
 
     private StoreException CreateRejection(RequestFailedException response)
     {
-        var (isTemporary, advice) = Classify(response);
-        var reason = FirstLineOf(response).TrimEnd('.');
+        var (isTemporary, advice) = ClassifyError(response);
+        var reason = GetFirstLine(response).TrimEnd('.');
         var message = $"{Where} responds with {response.Status} {response.ErrorCode}: {reason}.{advice}";
         return new StoreException(message, isTemporary, response)
         {
@@ -129,11 +129,11 @@ public sealed class AzureBucket : Bucket
         Written = item.Properties.LastModified ?? DateTimeOffset.UnixEpoch,
     };
 
-    private static string FirstLineOf(Exception error) => error.Message.Split('\n', 2)[0].Trim();
+    private static string GetFirstLine(Exception error) => error.Message.Split('\n', 2)[0].Trim();
 
-    private static MemoryStream StreamOf(ArraySegment<byte> bytes) => new(bytes.Array!, bytes.Offset, bytes.Count, writable: false);
+    private static MemoryStream OpenStream(ArraySegment<byte> bytes) => new(bytes.Array!, bytes.Offset, bytes.Count, writable: false);
 
-    private BlobContainerClient Connect()
+    private BlobContainerClient CreateContainerClient()
     {
         var options = new BlobClientOptions(Version) { Transport = new HttpClientTransport(_http) };
         options.Retry.MaxRetries = _settings.Retries;
@@ -162,7 +162,7 @@ public sealed class AzureBucket : Bucket
     private Task<T> RequestAsync<T>(Func<CancellationToken, Task<T>> request, long bytes, CancellationToken cancellation) =>
         Deadline.WithinAsync(request, _settings.RequestTimeout, bytes, Where, Explain, cancellation);
 
-    private (bool IsTemporary, string Advice) Classify(RequestFailedException response) => (response.ErrorCode, response.Status) switch
+    private (bool IsTemporary, string Advice) ClassifyError(RequestFailedException response) => (response.ErrorCode, response.Status) switch
     {
         ("ContainerNotFound", _) => (false, $" Create it, or change {_names.Bucket}."),
         ("ServerBusy", _) or (_, 429) => (true, " The store is overloaded."),
@@ -181,7 +181,7 @@ public sealed class AzureBucket : Bucket
         {
             // A random id keeps the blocks of two writers of one object apart.
             var id = Convert.ToBase64String(Guid.NewGuid().ToByteArray());
-            await bucket.RequestAsync(stop => blob.StageBlockAsync(id, StreamOf(part), new BlockBlobStageBlockOptions(), stop), part.Count,
+            await bucket.RequestAsync(stop => blob.StageBlockAsync(id, OpenStream(part), new BlockBlobStageBlockOptions(), stop), part.Count,
                 cancellation)
                 .ConfigureAwait(false);
             _ids.Add(id);

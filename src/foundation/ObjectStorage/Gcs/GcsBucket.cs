@@ -23,13 +23,13 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
 
     private protected override string Root => $"gs://{_bucket}";
 
-    private string Objects => $"{_server}/storage/v1/b/{Uri.EscapeDataString(_bucket)}/o";
+    private string ObjectsUrl => $"{_server}/storage/v1/b/{Uri.EscapeDataString(_bucket)}/o";
 
-    private string Uploads => $"{_server}/upload/storage/v1/b/{Uri.EscapeDataString(_bucket)}/o";
+    private string UploadsUrl => $"{_server}/upload/storage/v1/b/{Uri.EscapeDataString(_bucket)}/o";
 
     internal override async Task PutWholeAsync(string key, ArraySegment<byte> bytes, Condition? condition, CancellationToken cancellation)
     {
-        var url = $"{Uploads}?uploadType=multipart";
+        var url = $"{UploadsUrl}?uploadType=multipart";
         if (condition is not null)
         {
             // Generation 0 stands for no object.
@@ -38,7 +38,7 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
 
         var metadata = new JsonObject { ["name"] = key, ["md5Hash"] = Convert.ToBase64String(MD5.HashData(bytes)) };
         using var response = await _store.RequestAsync(
-            () => new HttpRequestMessage(HttpMethod.Post, url) { Content = new MultipartContent("related") { ContentOf(metadata), ContentOf(bytes) } },
+            () => new HttpRequestMessage(HttpMethod.Post, url) { Content = new MultipartContent("related") { CreateContent(metadata), CreateContent(bytes) } },
             bytes.Count,
             cancellation).ConfigureAwait(false);
     }
@@ -47,15 +47,15 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
     {
         var metadata = new JsonObject { ["name"] = key, ["contentType"] = BytesType };
         using var response = await _store.RequestAsync(
-            () => new HttpRequestMessage(HttpMethod.Post, $"{Uploads}?uploadType=resumable") { Content = ContentOf(metadata) }, 0, cancellation)
+            () => new HttpRequestMessage(HttpMethod.Post, $"{UploadsUrl}?uploadType=resumable") { Content = CreateContent(metadata) }, 0, cancellation)
             .ConfigureAwait(false);
         // Use only the query, which identifies the upload, so that the token is sent only to the configured server.
         if (response.Headers.Location is not { IsAbsoluteUri: true } session)
         {
-            throw Strange("names no address for an upload");
+            throw CreateProtocolError("names no address for an upload");
         }
 
-        return new Resumable(_store, Uploads + session.Query);
+        return new Resumable(_store, UploadsUrl + session.Query);
     }
 
     private protected override int FitPart(int bytes) => bytes / PartUnit * PartUnit;
@@ -63,7 +63,7 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
     private protected override async Task<Download> GetAsync(string key, (long First, long Last)? range, CancellationToken cancellation)
     {
         var response = await _store.RequestAsync(
-            () => new HttpRequestMessage(HttpMethod.Get, $"{Objects}/{Uri.EscapeDataString(key)}?alt=media")
+            () => new HttpRequestMessage(HttpMethod.Get, $"{ObjectsUrl}/{Uri.EscapeDataString(key)}?alt=media")
             {
                 Headers = { Range = range is { } bounds ? new RangeHeaderValue(bounds.First, bounds.Last) : null }
             },
@@ -75,7 +75,7 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
             || (response.Content.Headers.ContentRange?.From ?? 0) != (range?.First ?? 0))
         {
             response.Dispose();
-            throw Strange($"gives the object {key} without its generation, or other bytes than those asked for");
+            throw CreateProtocolError($"gives the object {key} without its generation, or other bytes than those asked for");
         }
 
         var body = await response.Content.ReadAsStreamAsync(cancellation).ConfigureAwait(false);
@@ -85,7 +85,7 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
     private protected override async Task<(IEnumerable<ListedObject> Objects, string? Next)> ListPageAsync(
         string prefix, string? token, int max, CancellationToken cancellation)
     {
-        var url = $"{Objects}?prefix={Uri.EscapeDataString(prefix)}&maxResults={max}&fields=nextPageToken,items(name,size,timeCreated)";
+        var url = $"{ObjectsUrl}?prefix={Uri.EscapeDataString(prefix)}&maxResults={max}&fields=nextPageToken,items(name,size,timeCreated)";
         if (token is not null)
         {
             url += $"&pageToken={Uri.EscapeDataString(token)}";
@@ -102,24 +102,24 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
         }
         catch (JsonException)
         {
-            throw Strange("gives no list of objects");
+            throw CreateProtocolError("gives no list of objects");
         }
     }
 
     private protected override async Task RemoveAsync(string key, CancellationToken cancellation)
     {
         using var response = await _store.RequestAsync(
-            () => new HttpRequestMessage(HttpMethod.Delete, $"{Objects}/{Uri.EscapeDataString(key)}"), 0, cancellation).ConfigureAwait(false);
+            () => new HttpRequestMessage(HttpMethod.Delete, $"{ObjectsUrl}/{Uri.EscapeDataString(key)}"), 0, cancellation).ConfigureAwait(false);
     }
 
     private protected override void Close() => _store.Dispose();
 
-    private static StringContent ContentOf(JsonObject json) => new(json.ToJsonString(), Encoding.UTF8, "application/json");
+    private static StringContent CreateContent(JsonObject json) => new(json.ToJsonString(), Encoding.UTF8, "application/json");
 
-    private static ByteArrayContent ContentOf(ArraySegment<byte> bytes) =>
+    private static ByteArrayContent CreateContent(ArraySegment<byte> bytes) =>
         new(bytes.Array!, bytes.Offset, bytes.Count) { Headers = { ContentType = new MediaTypeHeaderValue(BytesType) } };
 
-    private StoreException Strange(string problem) => new($"{Where} {problem}. It does not respond like Google Cloud Storage.", isTemporary: false, null);
+    private StoreException CreateProtocolError(string problem) => new($"{Where} {problem}. It does not respond like Google Cloud Storage.", isTemporary: false, null);
 
     private sealed record Page(List<Item>? Items, string? NextPageToken);
 
@@ -129,10 +129,10 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
     private sealed class Resumable(GcsConnection store, string session) : IPartWriter
     {
         /// <summary>How Google confirms that an upload is aborted.</summary>
-        private const int Aborted = 499;
+        private const int AbortedStatus = 499;
 
         private readonly IncrementalHash _hash = IncrementalHash.CreateHash(HashAlgorithmName.MD5);
-        private long _sent;
+        private long _sentBytes;
 
         public Task AddAsync(ArraySegment<byte> part, CancellationToken cancellation)
         {
@@ -155,14 +155,14 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
                 using var response = await store.RequestAsync(() => new HttpRequestMessage(HttpMethod.Delete, session), 0, cancellation)
                     .ConfigureAwait(false);
             }
-            catch (StoreException e) when ((int)e.Status == Aborted)
+            catch (StoreException e) when ((int)e.Status == AbortedStatus)
             {
                 // This status means success.
             }
         }
 
         /// <summary>The bytes that the store has kept, from the header <c>Range: bytes=0-42</c>.</summary>
-        private static long PersistedBytes(HttpResponseMessage response)
+        private static long ReadPersistedBytes(HttpResponseMessage response)
         {
             if (!response.Headers.NonValidated.TryGetValues("Range", out var range))
             {
@@ -176,29 +176,29 @@ public sealed class GcsBucket(GcsSettings settings, GcsSettingNames names) : Buc
         /// <param name="md5">The hash of the whole object for its last part; null for other parts.</param>
         private async Task SendAsync(ArraySegment<byte> part, string? md5, CancellationToken cancellation)
         {
-            var end = _sent + part.Count;
+            var end = _sentBytes + part.Count;
             // The store may keep less than it was sent.
-            while (_sent < end)
+            while (_sentBytes < end)
             {
-                var rest = part[^(int)(end - _sent)..];
-                using var response = await store.RequestAsync(() => RequestOf(rest, md5), rest.Count, cancellation).ConfigureAwait(false);
+                var rest = part[^(int)(end - _sentBytes)..];
+                using var response = await store.RequestAsync(() => CreatePartRequest(rest, md5), rest.Count, cancellation).ConfigureAwait(false);
                 var isComplete = response.StatusCode != GcsConnection.Incomplete;
-                var persistedBytes = isComplete ? end : PersistedBytes(response);
+                var persistedBytes = isComplete ? end : ReadPersistedBytes(response);
                 var shouldBeComplete = md5 is not null && persistedBytes == end;
-                if (persistedBytes <= _sent || persistedBytes > end || isComplete != shouldBeComplete)
+                if (persistedBytes <= _sentBytes || persistedBytes > end || isComplete != shouldBeComplete)
                 {
                     throw new StoreException($"{store.Where} has not kept a part of an object.", isTemporary: true, null);
                 }
 
-                _sent = persistedBytes;
+                _sentBytes = persistedBytes;
             }
         }
 
-        private HttpRequestMessage RequestOf(ArraySegment<byte> bytes, string? md5)
+        private HttpRequestMessage CreatePartRequest(ArraySegment<byte> bytes, string? md5)
         {
-            var request = new HttpRequestMessage(HttpMethod.Put, session) { Content = ContentOf(bytes) };
-            var last = _sent + bytes.Count - 1;
-            request.Content.Headers.ContentRange = md5 is null ? new(_sent, last) : new(_sent, last, last + 1);
+            var request = new HttpRequestMessage(HttpMethod.Put, session) { Content = CreateContent(bytes) };
+            var last = _sentBytes + bytes.Count - 1;
+            request.Content.Headers.ContentRange = md5 is null ? new(_sentBytes, last) : new(_sentBytes, last, last + 1);
             if (md5 is not null)
             {
                 request.Headers.Add("X-Goog-Hash", $"md5={md5}");

@@ -50,7 +50,7 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
             try
             {
                 return await Deadline
-                    .WithinAsync(stop => SendAsync(createRequest, until, stop), null, 0, Where, Explain, cancellation)
+                    .WithinAsync(stop => SendAsync(createRequest, until, stop), null, 0, Where, TranslateError, cancellation)
                     .ConfigureAwait(false);
             }
             catch (StoreException e) when (e.IsTemporary && retries < settings.Retries)
@@ -61,7 +61,7 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
         }
     }
 
-    private static string MessageOf(string body)
+    private static string ParseErrorMessage(string body)
     {
         try
         {
@@ -101,11 +101,11 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
         using (response)
         {
             var body = await response.Content.ReadAsStringAsync(cancellation).ConfigureAwait(false);
-            throw Rejection(request.Method, response.StatusCode, MessageOf(body));
+            throw CreateRejection(request.Method, response.StatusCode, ParseErrorMessage(body));
         }
     }
 
-    private IOException Rejection(HttpMethod method, HttpStatusCode status, string message)
+    private IOException CreateRejection(HttpMethod method, HttpStatusCode status, string message)
     {
         // Only the message tells a missing object from a missing bucket. Any other 404 must not pass for a missing object.
         if (status == HttpStatusCode.NotFound && message.StartsWith("No such object", StringComparison.Ordinal))
@@ -133,7 +133,7 @@ internal sealed class GcsConnection(GcsSettings settings, GcsSettingNames names)
         };
     }
 
-    private StoreException? Explain(Exception error) => error switch
+    private StoreException? TranslateError(Exception error) => error switch
     {
         StoreException or FileNotFoundException => null,
         TokenResponseException rejected => new StoreException(

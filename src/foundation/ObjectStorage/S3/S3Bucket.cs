@@ -16,7 +16,7 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
     /// <summary>Aborts the uploads of an object that a crash left incomplete. Their parts are invisible but cost money.</summary>
     public override async Task AbortUploadsAsync(string name, CancellationToken cancellation)
     {
-        var key = KeyOf(name);
+        var key = GetKey(name);
         var response = await _store.RequestAsync(
             (client, stop) => client.ListMultipartUploadsAsync(new ListMultipartUploadsRequest { BucketName = _bucket, Prefix = key }, stop),
             0,
@@ -33,7 +33,7 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
         var tagging = new Tagging { TagSet = [.. tags.Select(tag => new Tag { Key = tag.Key, Value = tag.Value })] };
         return _store.RequestAsync(
             (client, stop) =>
-                client.PutObjectTaggingAsync(new PutObjectTaggingRequest { BucketName = _bucket, Key = KeyOf(name), Tagging = tagging }, stop),
+                client.PutObjectTaggingAsync(new PutObjectTaggingRequest { BucketName = _bucket, Key = GetKey(name), Tagging = tagging }, stop),
             0,
             cancellation);
     }
@@ -43,21 +43,21 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
         var ifMatch = condition?.Tag;
         var ifNoneMatch = condition is { Tag: null } ? "*" : null;
         return _store.RequestAsync(
-            (client, stop) => client.PutObjectAsync(_requests.Put(key, bytes, ifMatch, ifNoneMatch), stop),
+            (client, stop) => client.PutObjectAsync(_requests.CreatePut(key, bytes, ifMatch, ifNoneMatch), stop),
             bytes.Count,
             cancellation);
     }
 
     internal override async Task<IPartWriter> BeginPartsAsync(string key, CancellationToken cancellation)
     {
-        var response = await _store.RequestAsync((client, stop) => client.InitiateMultipartUploadAsync(_requests.Begin(key), stop), 0, cancellation)
+        var response = await _store.RequestAsync((client, stop) => client.InitiateMultipartUploadAsync(_requests.CreateInitiateUpload(key), stop), 0, cancellation)
             .ConfigureAwait(false);
         return new Parts(_store, _requests, key, response.UploadId);
     }
 
     private protected override async Task<Download> GetAsync(string key, (long First, long Last)? range, CancellationToken cancellation)
     {
-        var response = await _store.RequestAsync((client, stop) => client.GetObjectAsync(_requests.Get(key, range), stop), 0, cancellation)
+        var response = await _store.RequestAsync((client, stop) => client.GetObjectAsync(_requests.CreateGet(key, range), stop), 0, cancellation)
             .ConfigureAwait(false);
         return new Download(response.ResponseStream, response.ContentLength, response.ETag, response);
     }
@@ -92,7 +92,7 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
     private sealed class Parts(S3Connection store, S3Requests requests, string key, string id) : IPartWriter
     {
         /// <summary>The store's time to join one part, expressed as bytes transferred, which is how timeouts are computed.</summary>
-        private const long BytesOfJoining = 10_000;
+        private const long JoinCostBytesPerPart = 10_000;
 
         private readonly List<PartETag> _parts = [];
 
@@ -100,7 +100,7 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
         {
             var number = _parts.Count + 1;
             var response = await store.RequestAsync(
-                (client, stop) => client.UploadPartAsync(requests.Part(key, id, number, part), stop), part.Count, cancellation).ConfigureAwait(false);
+                (client, stop) => client.UploadPartAsync(requests.CreateUploadPart(key, id, number, part), stop), part.Count, cancellation).ConfigureAwait(false);
             _parts.Add(new PartETag(number, response.ETag));
         }
 
@@ -108,13 +108,13 @@ public sealed class S3Bucket(S3Settings settings, S3SettingNames names) : Bucket
         {
             await AddAsync(last, cancellation).ConfigureAwait(false);
             await store.RequestAsync(
-                (client, stop) => client.CompleteMultipartUploadAsync(requests.Complete(key, id, _parts), stop),
+                (client, stop) => client.CompleteMultipartUploadAsync(requests.CreateCompleteUpload(key, id, _parts), stop),
                 // S3 may take minutes to put many parts together.
-                _parts.Count * BytesOfJoining,
+                _parts.Count * JoinCostBytesPerPart,
                 cancellation).ConfigureAwait(false);
         }
 
         public Task AbortAsync(CancellationToken cancellation) =>
-            store.RequestAsync((client, stop) => client.AbortMultipartUploadAsync(requests.Abort(key, id), stop), 0, cancellation);
+            store.RequestAsync((client, stop) => client.AbortMultipartUploadAsync(requests.CreateAbortUpload(key, id), stop), 0, cancellation);
     }
 }

@@ -9,14 +9,14 @@ namespace Milena.ObjectStorage;
 internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : IDisposable
 {
     /// <summary>The default of Amazon's own tools. Many other stores know no other region.</summary>
-    private const string SecondGuess = "us-east-1";
+    private const string FallbackRegion = "us-east-1";
 
     private readonly S3Errors _errors = new(settings, names);
     private readonly Dictionary<string, AmazonS3Client> _clients = [];
     private volatile string _region = settings.Region ?? S3Settings.DefaultRegion;
 
     /// <summary>True while no region is set and the store has not accepted one.</summary>
-    private volatile bool _isGuess = settings.Region is null;
+    private volatile bool _isRegionGuessed = settings.Region is null;
 
     public string Where => _errors.Where(_region);
 
@@ -24,7 +24,7 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
     /// <param name="bytes">The most bytes that the request transfers. Larger requests get a longer timeout.</param>
     public async Task<T> RequestAsync<T>(Func<AmazonS3Client, CancellationToken, Task<T>> request, long bytes, CancellationToken cancellation)
     {
-        var isRegionGuessed = _isGuess;
+        var isRegionGuessed = _isRegionGuessed;
         var firstRegion = _region;
         string? reportedRegion;
         try
@@ -33,17 +33,17 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
         }
         catch (StoreException e) when (_errors.MayBeAboutRegion(e))
         {
-            reportedRegion = S3Errors.RegionNamedBy(e);
+            reportedRegion = S3Errors.FindReportedRegion(e);
             if (reportedRegion is null && isRegionGuessed)
             {
                 try
                 {
-                    return await SendToRegionAsync(SecondGuess).ConfigureAwait(false);
+                    return await SendToRegionAsync(FallbackRegion).ConfigureAwait(false);
                 }
                 catch (StoreException fallbackError) when (_errors.MayBeAboutRegion(fallbackError))
                 {
                     // If this response names no region either, the first error is reported.
-                    reportedRegion = S3Errors.RegionNamedBy(fallbackError);
+                    reportedRegion = S3Errors.FindReportedRegion(fallbackError);
                 }
             }
 
@@ -59,14 +59,14 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
         {
             try
             {
-                var result = await WithinAsync(stop => request(ClientOf(region), stop), region, bytes, cancellation).ConfigureAwait(false);
-                Keep(region);
+                var result = await RunWithDeadlineAsync(stop => request(GetOrCreateClient(region), stop), region, bytes, cancellation).ConfigureAwait(false);
+                ConfirmRegion(region);
                 return result;
             }
             catch (FileNotFoundException)
             {
                 // A store that looks for an object has accepted the region.
-                Keep(region);
+                ConfirmRegion(region);
                 throw;
             }
         }
@@ -83,22 +83,22 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
         }
     }
 
-    private void Keep(string region)
+    private void ConfirmRegion(string region)
     {
         _region = region;
-        _isGuess = false;
+        _isRegionGuessed = false;
     }
 
-    private Task<T> WithinAsync<T>(Func<CancellationToken, Task<T>> work, string region, long bytes, CancellationToken cancellation) =>
+    private Task<T> RunWithDeadlineAsync<T>(Func<CancellationToken, Task<T>> work, string region, long bytes, CancellationToken cancellation) =>
         Deadline.WithinAsync(work, settings.RequestTimeout, bytes, _errors.Where(region), e => _errors.Explain(region, e), cancellation);
 
-    private AmazonS3Client ClientOf(string region)
+    private AmazonS3Client GetOrCreateClient(string region)
     {
         lock (_clients)
         {
             if (!_clients.TryGetValue(region, out var client))
             {
-                client = Connect(region);
+                client = CreateClient(region);
                 _clients[region] = client;
             }
 
@@ -106,7 +106,7 @@ internal sealed class S3Connection(S3Settings settings, S3SettingNames names) : 
         }
     }
 
-    private AmazonS3Client Connect(string region)
+    private AmazonS3Client CreateClient(string region)
     {
         var config = new AmazonS3Config
         {

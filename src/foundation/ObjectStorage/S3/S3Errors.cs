@@ -10,7 +10,7 @@ internal sealed partial class S3Errors(S3Settings settings, S3SettingNames names
     private const string NoBucket = "NoSuchBucket";
 
     /// <summary>The bucket's region, if the store's response names it in a header or in its message.</summary>
-    public static string? RegionNamedBy(StoreException error)
+    public static string? FindReportedRegion(StoreException error)
     {
         var response = error.InnerException as AmazonServiceException;
         var httpError = response?.InnerException as HttpErrorResponseException;
@@ -55,7 +55,7 @@ internal sealed partial class S3Errors(S3Settings settings, S3SettingNames names
 
     private StoreException CreateRejection(string region, AmazonServiceException response)
     {
-        var (isTemporary, advice) = Classify(response);
+        var (isTemporary, advice) = ClassifyError(response);
         var reason = response.Message.TrimEnd('.');
         var message = $"{Where(region)} responds with {(int)response.StatusCode} {response.ErrorCode}: {reason}.{advice}";
         return new StoreException(message, isTemporary, response)
@@ -73,7 +73,7 @@ internal sealed partial class S3Errors(S3Settings settings, S3SettingNames names
         return new StoreException(message, isTemporary: false, error);
     }
 
-    private (bool IsTemporary, string Advice) Classify(AmazonServiceException response) => (response.ErrorCode, (int)response.StatusCode) switch
+    private (bool IsTemporary, string Advice) ClassifyError(AmazonServiceException response) => (response.ErrorCode, (int)response.StatusCode) switch
     {
         (NoBucket, _) => (false, $" Create it, or change {names.Bucket}."),
         ("SlowDown" or "Throttling" or "RequestLimitExceeded", _) or (_, 429) => (true, " The store is overloaded."),

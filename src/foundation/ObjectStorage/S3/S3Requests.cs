@@ -23,12 +23,12 @@ internal sealed class S3Requests(S3Settings settings)
 
     /// <param name="ifMatch">Write only if the object has this ETag.</param>
     /// <param name="ifNoneMatch"><c>*</c> to write only if there is no object.</param>
-    public PutObjectRequest Put(string key, ArraySegment<byte> bytes, string? ifMatch = null, string? ifNoneMatch = null) => new()
+    public PutObjectRequest CreatePut(string key, ArraySegment<byte> bytes, string? ifMatch = null, string? ifNoneMatch = null) => new()
     {
         BucketName = settings.Bucket,
         Key = key,
-        InputStream = StreamOf(bytes),
-        MD5Digest = ChecksumOf(bytes),
+        InputStream = OpenStream(bytes),
+        MD5Digest = ComputeMd5(bytes),
         UseChunkEncoding = false,
         IfMatch = ifMatch,
         IfNoneMatch = ifNoneMatch,
@@ -40,7 +40,7 @@ internal sealed class S3Requests(S3Settings settings)
     };
 
     /// <param name="range">The first and the last byte; null for all.</param>
-    public GetObjectRequest Get(string key, (long First, long Last)? range) => new()
+    public GetObjectRequest CreateGet(string key, (long First, long Last)? range) => new()
     {
         BucketName = settings.Bucket,
         Key = key,
@@ -49,7 +49,7 @@ internal sealed class S3Requests(S3Settings settings)
         ServerSideEncryptionCustomerProvidedKey = settings.CustomerKey,
     };
 
-    public InitiateMultipartUploadRequest Begin(string key) => new()
+    public InitiateMultipartUploadRequest CreateInitiateUpload(string key) => new()
     {
         BucketName = settings.Bucket,
         Key = key,
@@ -61,27 +61,27 @@ internal sealed class S3Requests(S3Settings settings)
     };
 
     /// <param name="number">From 1.</param>
-    public UploadPartRequest Part(string key, string upload, int number, ArraySegment<byte> bytes) => new()
+    public UploadPartRequest CreateUploadPart(string key, string upload, int number, ArraySegment<byte> bytes) => new()
     {
         BucketName = settings.Bucket,
         Key = key,
         UploadId = upload,
         PartNumber = number,
         PartSize = bytes.Count,
-        InputStream = StreamOf(bytes),
-        MD5Digest = ChecksumOf(bytes),
+        InputStream = OpenStream(bytes),
+        MD5Digest = ComputeMd5(bytes),
         UseChunkEncoding = false,
         ServerSideEncryptionCustomerMethod = CustomerMethod,
         ServerSideEncryptionCustomerProvidedKey = settings.CustomerKey,
     };
 
-    public CompleteMultipartUploadRequest Complete(string key, string upload, List<PartETag> parts) =>
+    public CompleteMultipartUploadRequest CreateCompleteUpload(string key, string upload, List<PartETag> parts) =>
         new() { BucketName = settings.Bucket, Key = key, UploadId = upload, PartETags = parts };
 
-    public AbortMultipartUploadRequest Abort(string key, string upload) =>
+    public AbortMultipartUploadRequest CreateAbortUpload(string key, string upload) =>
         new() { BucketName = settings.Bucket, Key = key, UploadId = upload };
 
-    private static string ChecksumOf(ArraySegment<byte> bytes) => Convert.ToBase64String(MD5.HashData(bytes));
+    private static string ComputeMd5(ArraySegment<byte> bytes) => Convert.ToBase64String(MD5.HashData(bytes));
 
-    private static MemoryStream StreamOf(ArraySegment<byte> bytes) => new(bytes.Array!, bytes.Offset, bytes.Count, writable: false);
+    private static MemoryStream OpenStream(ArraySegment<byte> bytes) => new(bytes.Array!, bytes.Offset, bytes.Count, writable: false);
 }

@@ -42,14 +42,14 @@ public sealed record S3Settings : BucketSettings
     /// <remarks>The EC2 instance metadata is not queried for the region, because that takes long on other machines.</remarks>
     public static (string? Region, string? Url) OfAmazonsTools()
     {
-        var region = Variable("AWS_REGION")
-            ?? Variable("AWS_DEFAULT_REGION")
+        var region = FindEnvironmentVariable("AWS_REGION")
+            ?? FindEnvironmentVariable("AWS_DEFAULT_REGION")
             ?? FallbackRegionFactory.GetRegionEndpoint(includeInstanceMetadata: false)?.SystemName;
         var config = new AmazonS3Config { DefaultConfigurationMode = DefaultConfigurationMode.Standard };
         return (region, config.ServiceURL?.TrimEnd('/'));
     }
 
-    private static string? Variable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
+    private static string? FindEnvironmentVariable(string name) => Environment.GetEnvironmentVariable(name) is { Length: > 0 } value ? value : null;
 }
 
 /// <summary>The names under which users set the <see cref="S3Settings"/>, for error messages that say what to do.</summary>

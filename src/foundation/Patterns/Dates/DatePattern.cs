@@ -55,21 +55,21 @@ public sealed class DatePattern
         _text = pattern;
         _dialect = dialect;
         Parts = PatternPart.Split(pattern, dialect);
-        _fields = Check(Parts);
+        _fields = ValidateParts(Parts);
     }
 
     /// <summary>The pattern's fields and literal texts, in their order.</summary>
     public ImmutableArray<PatternPart> Parts { get; }
 
     /// <summary>Writes a time with its own offset. The name of its zone is UTC.</summary>
-    public string Format(DateTimeOffset time) => Write(time.DateTime, time.Offset, zone: null);
+    public string Format(DateTimeOffset time) => FormatLocalTime(time.DateTime, time.Offset, zone: null);
 
     /// <summary>Writes a time as it is in the zone.</summary>
     /// <param name="ms">Milliseconds since 1970 in UTC.</param>
     /// <exception cref="FormatException">The pattern has a field that the value does not have, or the time is out of range.</exception>
     public string Format(long ms, TimeZoneInfo zone, TimeFields fields = TimeFields.All)
     {
-        Require(fields);
+        RequireOnlyFields(fields);
         if (ms is < StartOfYear1Ms or >= StartOfYear10000Ms)
         {
             throw new FormatException($"{ms} is no time between the years 1 and 9999.");
@@ -77,7 +77,7 @@ public sealed class DatePattern
 
         var utc = DateTime.UnixEpoch.AddTicks(ms * TimeSpan.TicksPerMillisecond);
         var offset = zone.GetUtcOffset(utc);
-        return Write(utc + offset, offset, zone);
+        return FormatLocalTime(utc + offset, offset, zone);
     }
 
     /// <summary>Parses a time as SimpleDateFormat does: trailing text is ignored, and the 32nd of a month is in the next month.</summary>
@@ -89,26 +89,26 @@ public sealed class DatePattern
     /// <param name="isLenient">Whether trailing text is allowed and dates roll over, so that February 30 is March 2.</param>
     /// <returns>Milliseconds since 1970 in UTC.</returns>
     /// <exception cref="FormatException">The text does not match the pattern.</exception>
-    public long Read(string text, TimeZoneInfo zone, bool isLenient = false) => Fields(text, isLenient).Resolve(zone, isLenient);
+    public long Read(string text, TimeZoneInfo zone, bool isLenient = false) => ParseFields(text, isLenient).Resolve(zone, isLenient);
 
     /// <summary>Reads the date of a text.</summary>
     /// <returns>Days since 1970, whatever the zone of the text.</returns>
     /// <exception cref="FormatException">The text does not match the pattern, or has no complete date.</exception>
-    public int ReadDate(string text) => Fields(text, isLenient: false).ResolveDate();
+    public int ReadDate(string text) => ParseFields(text, isLenient: false).ResolveDate();
 
     /// <summary>Reads the time of day of a text.</summary>
     /// <returns>Milliseconds since midnight.</returns>
     /// <exception cref="FormatException">The text does not match the pattern, or has no complete time.</exception>
     public int ReadTime(string text)
     {
-        Require(TimeFields.Time);
-        return Fields(text, isLenient: false).ResolveTime();
+        RequireOnlyFields(TimeFields.Time);
+        return ParseFields(text, isLenient: false).ResolveTime();
     }
 
-    private string Write(DateTime local, TimeSpan offset, TimeZoneInfo? zone) =>
+    private string FormatLocalTime(DateTime local, TimeSpan offset, TimeZoneInfo? zone) =>
         new DateWriter(_dialect, local, offset, zone).Write(Parts, new StringBuilder(_text.Length)).ToString();
 
-    private StrictDateReader Fields(string text, bool isLenient)
+    private StrictDateReader ParseFields(string text, bool isLenient)
     {
         var reader = new StrictDateReader(text);
         var isMatch = reader.Read(Parts);
@@ -121,7 +121,7 @@ public sealed class DatePattern
         return reader;
     }
 
-    private void Require(TimeFields allowed)
+    private void RequireOnlyFields(TimeFields allowed)
     {
         if ((_fields & ~allowed) != 0)
         {
@@ -130,12 +130,12 @@ public sealed class DatePattern
     }
 
     /// <returns>The fields that the parts need.</returns>
-    private TimeFields Check(ImmutableArray<PatternPart> parts)
+    private TimeFields ValidateParts(ImmutableArray<PatternPart> parts)
     {
         TimeFields fields = default;
         foreach (var part in parts)
         {
-            fields |= part.IsField ? ValidateField(part) : Check(part.Parts);
+            fields |= part.IsField ? ValidateField(part) : ValidateParts(part.Parts);
         }
 
         return fields;
@@ -143,7 +143,7 @@ public sealed class DatePattern
 
     private TimeFields ValidateField(PatternPart part)
     {
-        var maxLetters = MaxLetters(part.Letter);
+        var maxLetters = GetMaxLetters(part.Letter);
         if (maxLetters == 0)
         {
             throw new FormatException($"The pattern {_text} has the unknown letter {part.Letter}. Put texts in quotes: 'year'=yyyy");
@@ -163,7 +163,7 @@ public sealed class DatePattern
     }
 
     /// <returns>How often the dialect allows a letter in a row; 0 for a letter that it lacks.</returns>
-    private int MaxLetters(char letter) => (_dialect, letter) switch
+    private int GetMaxLetters(char letter) => (_dialect, letter) switch
     {
         (DateDialect.Joda, _) when JodaLetters.Contains(letter, StringComparison.Ordinal) => int.MaxValue,
         (DateDialect.SimpleDateFormat, 'X') => 3,

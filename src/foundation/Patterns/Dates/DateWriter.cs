@@ -38,13 +38,13 @@ internal readonly struct DateWriter(DateDialect dialect, DateTime time, TimeSpan
             {
                 Write(section, text);
             }
-            else if (TextOf(letter, count) is { } name)
+            else if (FormatTextField(letter, count) is { } name)
             {
                 text.Append(name);
             }
             else
             {
-                Append(text, NumberOf(letter, count), count);
+                AppendNumber(text, GetNumericField(letter, count), count);
             }
         }
 
@@ -52,11 +52,11 @@ internal readonly struct DateWriter(DateDialect dialect, DateTime time, TimeSpan
     }
 
     /// <summary>Appends a number, padded with zeros, without allocating a string.</summary>
-    private static void Append(StringBuilder text, long number, int minDigits)
+    private static void AppendNumber(StringBuilder text, long number, int minDigits)
     {
         if (number >= 100 || minDigits > 2)
         {
-            Append(text, number / 100, minDigits - 2);
+            AppendNumber(text, number / 100, minDigits - 2);
         }
 
         if (number >= 10 || minDigits > 1)
@@ -68,25 +68,25 @@ internal readonly struct DateWriter(DateDialect dialect, DateTime time, TimeSpan
     }
 
     /// <returns>Null for a field that is written as a number.</returns>
-    private string? TextOf(char letter, int count) => letter switch
+    private string? FormatTextField(char letter, int count) => letter switch
     {
         'G' when IsJoda => "AD",
-        'G' => Sized("AD", "Anno Domini", count),
-        'M' or 'L' when count > 2 => Sized(Names.GetAbbreviatedMonthName(time.Month), Names.GetMonthName(time.Month), count),
+        'G' => ChooseTextStyle("AD", "Anno Domini", count),
+        'M' or 'L' when count > 2 => ChooseTextStyle(Names.GetAbbreviatedMonthName(time.Month), Names.GetMonthName(time.Month), count),
         'E' => FormatDayOfWeek(count),
         'e' or 'c' when count > 2 && !IsJoda => FormatDayOfWeek(count),
-        'Q' or 'q' when count > 2 => QuarterText(NumberOf('Q', 1), count),
+        'Q' or 'q' when count > 2 => FormatQuarter(GetNumericField('Q', 1), count),
         'a' => time.Hour < 12 ? "AM" : "PM",
         'S' when !IsSimple => FormatFraction(count),
         'V' => zone?.Id ?? "UTC",
         'z' => FormatZoneName(count),
-        'O' or 'X' or 'Z' => OffsetText(letter, count),
-        'x' when !IsJoda => OffsetText(letter, count),
+        'O' or 'X' or 'Z' => FormatOffset(letter, count),
+        'x' when !IsJoda => FormatOffset(letter, count),
         _ => null,
     };
 
     private string FormatDayOfWeek(int count) =>
-        Sized(Names.GetAbbreviatedDayName(time.DayOfWeek), Names.GetDayName(time.DayOfWeek), count);
+        ChooseTextStyle(Names.GetAbbreviatedDayName(time.DayOfWeek), Names.GetDayName(time.DayOfWeek), count);
 
     private string FormatFraction(int digits)
     {
@@ -98,13 +98,13 @@ internal readonly struct DateWriter(DateDialect dialect, DateTime time, TimeSpan
     {
         if (zone is null)
         {
-            return Sized("UTC", "Coordinated Universal Time", count);
+            return ChooseTextStyle("UTC", "Coordinated Universal Time", count);
         }
 
         return zone.IsDaylightSavingTime(time - offset) ? zone.DaylightName : zone.StandardName;
     }
 
-    private string QuarterText(long quarter, int count)
+    private string FormatQuarter(long quarter, int count)
     {
         var suffix = quarter switch
         {
@@ -113,20 +113,20 @@ internal readonly struct DateWriter(DateDialect dialect, DateTime time, TimeSpan
             3 => "rd",
             _ => "th",
         };
-        return Sized($"Q{quarter}", $"{quarter}{suffix} quarter", count);
+        return ChooseTextStyle($"Q{quarter}", $"{quarter}{suffix} quarter", count);
     }
 
-    private string Sized(string abbreviated, string full, int count) => count switch
+    private string ChooseTextStyle(string abbreviated, string full, int count) => count switch
     {
         < 4 => abbreviated,
         5 when dialect == DateDialect.DateTimeFormatter => full[..1],
         _ => full,
     };
 
-    private long NumberOf(char letter, int count) => letter switch
+    private long GetNumericField(char letter, int count) => letter switch
     {
         'u' or 'e' when IsSimple || IsJoda => time.DayOfWeek == DayOfWeek.Sunday ? 7 : (int)time.DayOfWeek,
-        'y' or 'u' or 'Y' or 'x' when count == 2 => NumberOf(letter, 4) % 100,
+        'y' or 'u' or 'Y' or 'x' when count == 2 => GetNumericField(letter, 4) % 100,
         'x' => ISOWeek.GetYear(time),
         'Y' when !IsJoda => WeekEnd.Year,
         'y' or 'u' or 'Y' => time.Year,
@@ -152,7 +152,7 @@ internal readonly struct DateWriter(DateDialect dialect, DateTime time, TimeSpan
         _ => time.TimeOfDay.Ticks * TimeSpan.NanosecondsPerTick,
     };
 
-    private string OffsetText(char letter, int count)
+    private string FormatOffset(char letter, int count)
     {
         var sign = offset < TimeSpan.Zero ? '-' : '+';
         var showsMinutes = count > 1 || (offset.Minutes != 0 && !IsSimple);

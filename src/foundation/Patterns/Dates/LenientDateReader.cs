@@ -9,10 +9,10 @@ internal sealed class LenientDateReader(string text)
     /// <summary>A two-digit year is at most this many years in the future, and otherwise in the past, within one century.</summary>
     private const int YearsAhead = 20;
 
-    private static readonly string[] Zones = ["UTC", "GMT", "UT", "Z"];
+    private static readonly string[] UtcNames = ["UTC", "GMT", "UT", "Z"];
 
     private readonly Dictionary<char, long> _fields = new(capacity: 8);
-    private int _at;
+    private int _position;
 
     public bool TryRead(ImmutableArray<PatternPart> parts, out DateTime utc)
     {
@@ -29,26 +29,26 @@ internal sealed class LenientDateReader(string text)
             }
         }
 
-        return TryFinish(out utc);
+        return TryResolveTime(out utc);
     }
 
     private bool TrySkip(string literal)
     {
-        if (string.CompareOrdinal(text, _at, literal, 0, literal.Length) != 0)
+        if (string.CompareOrdinal(text, _position, literal, 0, literal.Length) != 0)
         {
             return false;
         }
 
-        _at += literal.Length;
+        _position += literal.Length;
         return true;
     }
 
     /// <param name="isFixedWidth">Whether the field has no more digits than <paramref name="count"/>.</param>
     private bool TryReadField(char letter, int count, bool isFixedWidth)
     {
-        while (_at < text.Length && text[_at] is ' ' or '\t')
+        while (_position < text.Length && text[_position] is ' ' or '\t')
         {
-            _at++;
+            _position++;
         }
 
         var names = CultureInfo.InvariantCulture.DateTimeFormat;
@@ -78,17 +78,17 @@ internal sealed class LenientDateReader(string text)
                 return TryReadZone();
         }
 
-        var start = _at;
+        var start = _position;
         var maxLength = isFixedWidth ? count : int.MaxValue;
         if (!TryReadNumber(maxLength, out var number))
         {
             return false;
         }
 
-        var hasTwoDigits = _at - start == 2 && number >= 0;
+        var hasTwoDigits = _position - start == 2 && number >= 0;
         if (letter == 'y' && count <= 2 && hasTwoDigits)
         {
-            number = FullYear((int)number);
+            number = ExpandTwoDigitYear((int)number);
         }
 
         var field = letter == 'L' ? 'M' : letter;
@@ -97,7 +97,7 @@ internal sealed class LenientDateReader(string text)
     }
 
     /// <summary>Combines the fields. A field that is too large carries over into the next higher one.</summary>
-    private bool TryFinish(out DateTime time)
+    private bool TryResolveTime(out DateTime time)
     {
         time = default;
         // Week fields can be written but not parsed: they give no date without a day of the week.
@@ -108,14 +108,14 @@ internal sealed class LenientDateReader(string text)
 
         try
         {
-            var monthsSinceYear1 = checked((int)((12 * (Field('y', 1970) - 1)) + Field('M', 1) - 1));
+            var monthsSinceYear1 = checked((int)((12 * (GetField('y', 1970) - 1)) + GetField('M', 1) - 1));
             time = new DateTime(1, 1, 1, 0, 0, 0, DateTimeKind.Utc)
                 .AddMonths(monthsSinceYear1)
-                .AddDays(Field('D', Field('d', 1)) - 1)
+                .AddDays(GetField('D', GetField('d', 1)) - 1)
                 .AddHours(ResolveHour())
-                .AddMinutes(Field('m', 0) - Field('Z', 0))
-                .AddSeconds(Field('s', 0))
-                .AddMilliseconds(Field('S', 0));
+                .AddMinutes(GetField('m', 0) - GetField('Z', 0))
+                .AddSeconds(GetField('s', 0))
+                .AddMilliseconds(GetField('S', 0));
             return true;
         }
         catch (Exception e) when (e is ArgumentOutOfRangeException or OverflowException)
@@ -124,14 +124,14 @@ internal sealed class LenientDateReader(string text)
         }
     }
 
-    private static int FullYear(int twoDigits)
+    private static int ExpandTwoDigitYear(int twoDigits)
     {
         var latest = DateTime.UtcNow.Year + YearsAhead;
         var year = latest - (latest % 100) + twoDigits;
         return year > latest ? year - 100 : year;
     }
 
-    private long Field(char letter, long defaultValue) => _fields.GetValueOrDefault(letter, defaultValue);
+    private long GetField(char letter, long defaultValue) => _fields.GetValueOrDefault(letter, defaultValue);
 
     private long ResolveHour()
     {
@@ -147,44 +147,44 @@ internal sealed class LenientDateReader(string text)
 
         if (!_fields.TryGetValue('K', out hour))
         {
-            var clockHour = Field('h', 0);
+            var clockHour = GetField('h', 0);
             hour = clockHour == 12 ? 0 : clockHour;
         }
 
-        return hour + (12 * Field('a', 0));
+        return hour + (12 * GetField('a', 0));
     }
 
-    private bool IsNext(char character) => _at < text.Length && text[_at] == character;
+    private bool IsNext(char character) => _position < text.Length && text[_position] == character;
 
     private bool TryReadNumber(int max, out long number)
     {
-        var start = _at;
-        var end = IsNext('-') ? _at + 1 : _at;
+        var start = _position;
+        var end = IsNext('-') ? _position + 1 : _position;
         while (end < text.Length && end - start < max && char.IsAsciiDigit(text[end]))
         {
             end++;
         }
 
-        _at = end;
+        _position = end;
         return long.TryParse(text.AsSpan(start, end - start), NumberStyles.AllowLeadingSign, CultureInfo.InvariantCulture, out number);
     }
 
     private bool TryReadName(string[] names, out int index)
     {
-        index = Array.FindIndex(names, name => string.Compare(text, _at, name, 0, name.Length, StringComparison.OrdinalIgnoreCase) == 0);
+        index = Array.FindIndex(names, name => string.Compare(text, _position, name, 0, name.Length, StringComparison.OrdinalIgnoreCase) == 0);
         if (index < 0)
         {
             return false;
         }
 
-        _at += names[index].Length;
+        _position += names[index].Length;
         return true;
     }
 
     /// <summary>UTC by one of its names, or a difference to it: +01:00, +0100, +01.</summary>
     private bool TryReadZone()
     {
-        var hasUtcName = TryReadName(Zones, out _);
+        var hasUtcName = TryReadName(UtcNames, out _);
         if (!IsNext('+') && !IsNext('-'))
         {
             if (hasUtcName)
@@ -196,7 +196,7 @@ internal sealed class LenientDateReader(string text)
         }
 
         var sign = IsNext('-') ? -1 : 1;
-        _at++;
+        _position++;
         if (!TryReadNumber(2, out var hours))
         {
             return false;
@@ -204,7 +204,7 @@ internal sealed class LenientDateReader(string text)
 
         if (IsNext(':'))
         {
-            _at++;
+            _position++;
         }
 
         if (!TryReadNumber(2, out var minutes))

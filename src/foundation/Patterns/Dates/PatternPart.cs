@@ -105,10 +105,10 @@ public sealed record PatternPart(char Letter, int Count, string Text, ImmutableA
             return "'";
         }
 
-        return Quoted(pattern, ref position);
+        return ReadQuotedText(pattern, ref position);
     }
 
-    private static string Quoted(string pattern, ref int position)
+    private static string ReadQuotedText(string pattern, ref int position)
     {
         var text = new StringBuilder();
         while (position < pattern.Length)

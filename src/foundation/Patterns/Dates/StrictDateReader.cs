@@ -14,9 +14,9 @@ internal sealed class StrictDateReader(string text)
 
     private Dictionary<char, long> _fields = [];
     private TimeZoneInfo? _zone;
-    private int _at;
+    private int _position;
 
-    public bool IsAtEnd => _at == text.Length;
+    public bool IsAtEnd => _position == text.Length;
 
     /// <returns>Whether the text continues with these parts.</returns>
     public bool Read(ImmutableArray<PatternPart> parts)
@@ -28,15 +28,15 @@ internal sealed class StrictDateReader(string text)
                 // An optional section that does not match is undone.
                 var savedFields = new Dictionary<char, long>(_fields);
                 var savedZone = _zone;
-                var savedPosition = _at;
+                var savedPosition = _position;
                 if (!Read(parts[i].Parts))
                 {
                     _fields = savedFields;
                     _zone = savedZone;
-                    _at = savedPosition;
+                    _position = savedPosition;
                 }
             }
-            else if (!TryReadPart(parts[i], FixedDigitsFrom(parts, i + 1)))
+            else if (!TryReadPart(parts[i], CountFixedDigitsFrom(parts, i + 1)))
             {
                 return false;
             }
@@ -49,7 +49,7 @@ internal sealed class StrictDateReader(string text)
     /// <exception cref="FormatException">There is no such date or time.</exception>
     public long Resolve(TimeZoneInfo zone, bool isLenient)
     {
-        var local = Date(isLenient).AddMilliseconds(TimeOfDay());
+        var local = ComputeDate(isLenient).AddMilliseconds(ComputeMsOfDay());
         var utc = TimeZones.ToUtc(local, _zone ?? zone);
         return (long)(utc - DateTime.UnixEpoch).TotalMilliseconds;
     }
@@ -58,15 +58,15 @@ internal sealed class StrictDateReader(string text)
     /// <exception cref="FormatException">There is no such date.</exception>
     public int ResolveDate()
     {
-        var hasDay = Has('D') || (Has('M') && Has('d'));
-        if (!Has('y') || !hasDay)
+        var hasDay = HasField('D') || (HasField('M') && HasField('d'));
+        if (!HasField('y') || !hasDay)
         {
             throw new FormatException($"'{text}' has no whole date.");
         }
 
         // The time is not used, but its fields must be in range.
-        _ = TimeOfDay();
-        return (Date(isLenient: false) - DateTime.UnixEpoch).Days;
+        _ = ComputeMsOfDay();
+        return (ComputeDate(isLenient: false) - DateTime.UnixEpoch).Days;
     }
 
     /// <returns>Milliseconds since midnight, where the text has an hour.</returns>
@@ -78,10 +78,10 @@ internal sealed class StrictDateReader(string text)
             throw new FormatException($"'{text}' has no whole time of day.");
         }
 
-        return (int)TimeOfDay();
+        return (int)ComputeMsOfDay();
     }
 
-    private static int FixedDigitsFrom(ImmutableArray<PatternPart> parts, int index)
+    private static int CountFixedDigitsFrom(ImmutableArray<PatternPart> parts, int index)
     {
         var digits = 0;
         for (var i = index; i < parts.Length && parts[i].FixedDigits > 0; i++)
@@ -95,43 +95,43 @@ internal sealed class StrictDateReader(string text)
     private bool HasCompleteTime()
     {
         // These are the milliseconds and nanoseconds since midnight.
-        if (Has('A') || Has('N'))
+        if (HasField('A') || HasField('N'))
         {
             return true;
         }
 
-        var hasAmPmHour = Has('a') && (Has('h') || Has('K'));
-        var hasHour = Has('H') || Has('k') || hasAmPmHour;
-        var skipsMinute = !Has('m') && (Has('s') || Has('n'));
+        var hasAmPmHour = HasField('a') && (HasField('h') || HasField('K'));
+        var hasHour = HasField('H') || HasField('k') || hasAmPmHour;
+        var skipsMinute = !HasField('m') && (HasField('s') || HasField('n'));
         return hasHour && !skipsMinute;
     }
 
-    private bool Has(char letter) => _fields.ContainsKey(letter);
+    private bool HasField(char letter) => _fields.ContainsKey(letter);
 
-    private DateTime Date(bool isLenient)
+    private DateTime ComputeDate(bool isLenient)
     {
-        var year = (int)Field('y', 1, 9999, defaultValue: 1970);
-        var firstMonthOfQuarter = (Field('Q', 1, 4, defaultValue: 1) * 3) - 2;
+        var year = (int)GetField('y', 1, 9999, defaultValue: 1970);
+        var firstMonthOfQuarter = (GetField('Q', 1, 4, defaultValue: 1) * 3) - 2;
         var maxMonth = isLenient ? 99 : 12;
-        var month = (int)Field('M', 1, maxMonth, defaultValue: firstMonthOfQuarter);
+        var month = (int)GetField('M', 1, maxMonth, defaultValue: firstMonthOfQuarter);
         DateTime date;
-        if (Has('D'))
+        if (HasField('D'))
         {
             var daysInYear = DateTime.IsLeapYear(year) ? 366 : 365;
-            date = new DateTime(year, 1, 1).AddDays(Field('D', 1, daysInYear, defaultValue: 1) - 1);
+            date = new DateTime(year, 1, 1).AddDays(GetField('D', 1, daysInYear, defaultValue: 1) - 1);
         }
         else if (isLenient)
         {
-            date = new DateTime(year, 1, 1).AddMonths(month - 1).AddDays(Field('d', 1, 99, defaultValue: 1) - 1);
+            date = new DateTime(year, 1, 1).AddMonths(month - 1).AddDays(GetField('d', 1, 99, defaultValue: 1) - 1);
         }
         else
         {
             // The 31st of a shorter month is its last day.
-            var dayOfMonth = (int)Math.Min(Field('d', 1, 31, defaultValue: 1), DateTime.DaysInMonth(year, month));
+            var dayOfMonth = (int)Math.Min(GetField('d', 1, 31, defaultValue: 1), DateTime.DaysInMonth(year, month));
             date = new DateTime(year, month, dayOfMonth);
         }
 
-        if (_fields.TryGetValue('E', out var day) && (int)date.DayOfWeek != day && Has('d'))
+        if (_fields.TryGetValue('E', out var day) && (int)date.DayOfWeek != day && HasField('d'))
         {
             throw new FormatException($"'{text}' names another day of the week than the date has.");
         }
@@ -139,24 +139,24 @@ internal sealed class StrictDateReader(string text)
         return date;
     }
 
-    private long TimeOfDay()
+    private long ComputeMsOfDay()
     {
         // Where several fields give the same value, the one that is read later wins.
-        var amPmHour = Field('K', 0, 11, defaultValue: 0);
-        amPmHour = Field('h', 0, 12, defaultValue: amPmHour) % 12;
-        var hour = amPmHour + (Field('a', 0, 1, defaultValue: 0) * 12);
-        hour = Field('k', 0, 24, defaultValue: hour) % 24;
-        hour = Field('H', 0, 23, defaultValue: hour);
+        var amPmHour = GetField('K', 0, 11, defaultValue: 0);
+        amPmHour = GetField('h', 0, 12, defaultValue: amPmHour) % 12;
+        var hour = amPmHour + (GetField('a', 0, 1, defaultValue: 0) * 12);
+        hour = GetField('k', 0, 24, defaultValue: hour) % 24;
+        hour = GetField('H', 0, 23, defaultValue: hour);
 
-        var minuteOfDay = (hour * 60) + Field('m', 0, 59, defaultValue: 0);
-        var secondOfDay = (minuteOfDay * 60) + Field('s', 0, 59, defaultValue: 0);
-        var msOfDay = (secondOfDay * 1000) + (Field('n', 0, 999_999_999, defaultValue: 0) / NanosPerMs);
-        msOfDay = Field('A', 0, MsPerDay - 1, defaultValue: msOfDay);
-        var nanoOfDay = Field('N', 0, (MsPerDay * NanosPerMs) - 1, defaultValue: msOfDay * NanosPerMs);
+        var minuteOfDay = (hour * 60) + GetField('m', 0, 59, defaultValue: 0);
+        var secondOfDay = (minuteOfDay * 60) + GetField('s', 0, 59, defaultValue: 0);
+        var msOfDay = (secondOfDay * 1000) + (GetField('n', 0, 999_999_999, defaultValue: 0) / NanosPerMs);
+        msOfDay = GetField('A', 0, MsPerDay - 1, defaultValue: msOfDay);
+        var nanoOfDay = GetField('N', 0, (MsPerDay * NanosPerMs) - 1, defaultValue: msOfDay * NanosPerMs);
         return nanoOfDay / NanosPerMs;
     }
 
-    private long Field(char letter, long min, long max, long defaultValue)
+    private long GetField(char letter, long min, long max, long defaultValue)
     {
         if (!_fields.TryGetValue(letter, out var value))
         {
@@ -179,32 +179,32 @@ internal sealed class StrictDateReader(string text)
         switch (letter)
         {
             case PatternPart.LiteralMarker:
-                return Take(part.Text);
+                return TrySkip(part.Text);
             case 'M' or 'L' when count == 3:
-                return Name('M', Names.GetAbbreviatedMonthName, 1, 12);
+                return TryReadName('M', Names.GetAbbreviatedMonthName, 1, 12);
             case 'M' or 'L' when count > 3:
-                return Name('M', Names.GetMonthName, 1, 12);
+                return TryReadName('M', Names.GetMonthName, 1, 12);
             case 'E' or 'e' or 'c' when count < 4:
-                return Name('E', index => Names.GetAbbreviatedDayName((DayOfWeek)index), 0, 6);
+                return TryReadName('E', index => Names.GetAbbreviatedDayName((DayOfWeek)index), 0, 6);
             case 'E' or 'e' or 'c':
-                return Name('E', index => Names.GetDayName((DayOfWeek)index), 0, 6);
+                return TryReadName('E', index => Names.GetDayName((DayOfWeek)index), 0, 6);
             case 'a':
-                return Name('a', index => index == 0 ? "AM" : "PM", 0, 1);
+                return TryReadName('a', index => index == 0 ? "AM" : "PM", 0, 1);
             case 'G':
-                return Take(count == 4 ? "Anno Domini" : "AD");
+                return TrySkip(count == 4 ? "Anno Domini" : "AD");
             case 'Y' or 'w' or 'W':
                 throw new FormatException("Texts are not read by weeks; yyyy is the year, and YYYY that of the week.");
             case 'V' or 'z' or 'O' or 'X' or 'x' or 'Z':
-                return Zone();
+                return TryReadZone();
             case 'S':
-                return Number('n', count, count, 0, digits => digits * (long)Math.Pow(10, 9 - count));
+                return TryReadNumber('n', count, count, 0, digits => digits * (long)Math.Pow(10, 9 - count));
             case 'y' or 'u' when count == 2:
-                return Number('y', minDigits: 2, maxDigits: 2, reserved: 0, year => 2000 + year);
+                return TryReadNumber('y', minDigits: 2, maxDigits: 2, reserved: 0, year => 2000 + year);
             case 'y' or 'u':
                 var maxYearDigits = count > 3 ? count : MaxDigits;
-                return Number('y', count, maxYearDigits, reserved, year => year);
+                return TryReadNumber('y', count, maxYearDigits, reserved, year => year);
             case 'Q' or 'q' when count > 2:
-                return Take("Q") && Number('Q', 1, 1, 0, quarter => quarter);
+                return TrySkip("Q") && TryReadNumber('Q', 1, 1, 0, quarter => quarter);
             default:
                 var field = letter switch
                 {
@@ -213,39 +213,39 @@ internal sealed class StrictDateReader(string text)
                     _ => letter,
                 };
                 var maxDigits = part.FixedDigits > 0 ? count : MaxDigits;
-                return Number(field, count, maxDigits, reserved, value => value);
+                return TryReadNumber(field, count, maxDigits, reserved, value => value);
         }
     }
 
-    private bool Take(string expected)
+    private bool TrySkip(string expected)
     {
-        if (string.Compare(text, _at, expected, 0, expected.Length, StringComparison.OrdinalIgnoreCase) != 0)
+        if (string.Compare(text, _position, expected, 0, expected.Length, StringComparison.OrdinalIgnoreCase) != 0)
         {
             return false;
         }
 
-        _at += expected.Length;
+        _position += expected.Length;
         return true;
     }
 
-    private bool Name(char field, Func<int, string> getName, int first, int last)
+    private bool TryReadName(char field, Func<int, string> getName, int first, int last)
     {
         for (var index = first; index <= last; index++)
         {
-            if (Take(getName(index)))
+            if (TrySkip(getName(index)))
             {
-                return Set(field, index);
+                return TrySetField(field, index);
             }
         }
 
         return false;
     }
 
-    private bool Number(char field, int minDigits, int maxDigits, int reserved, Func<long, long> convert)
+    private bool TryReadNumber(char field, int minDigits, int maxDigits, int reserved, Func<long, long> convert)
     {
         var count = 0;
         var limit = Math.Min(MaxDigits, maxDigits + reserved);
-        while (count < limit && _at + count < text.Length && char.IsAsciiDigit(text[_at + count]))
+        while (count < limit && _position + count < text.Length && char.IsAsciiDigit(text[_position + count]))
         {
             count++;
         }
@@ -256,29 +256,29 @@ internal sealed class StrictDateReader(string text)
             return false;
         }
 
-        var value = long.Parse(text.AsSpan(_at, count), CultureInfo.InvariantCulture);
-        _at += count;
-        return Set(field, convert(value));
+        var value = long.Parse(text.AsSpan(_position, count), CultureInfo.InvariantCulture);
+        _position += count;
+        return TrySetField(field, convert(value));
     }
 
-    private bool Zone()
+    private bool TryReadZone()
     {
-        var end = _at;
+        var end = _position;
         while (end < text.Length && (char.IsAsciiLetterOrDigit(text[end]) || text[end] is '+' or '-' or ':' or '/' or '_'))
         {
             end++;
         }
 
-        if (end == _at)
+        if (end == _position)
         {
             return false;
         }
 
-        _zone = TimeZones.OfText(text[_at..end]);
-        _at = end;
+        _zone = TimeZones.FindByNameOrAbbreviation(text[_position..end]);
+        _position = end;
         return true;
     }
 
     /// <summary>Sets a field. If a field occurs twice, both values must be equal.</summary>
-    private bool Set(char field, long value) => _fields.TryAdd(field, value) || _fields[field] == value;
+    private bool TrySetField(char field, long value) => _fields.TryAdd(field, value) || _fields[field] == value;
 }

@@ -6,7 +6,7 @@ namespace Milena.Patterns;
 /// <summary>Time zones by the names that Java has for them: <c>Europe/Berlin</c>, <c>UTC</c>, <c>+02:00</c>, <c>GMT-5</c>.</summary>
 public static class TimeZones
 {
-    private static readonly string[] Offsets = ["%h", "hh", "hhmm", "hh\\:mm", "hhmmss", "hh\\:mm\\:ss"];
+    private static readonly string[] OffsetFormats = ["%h", "hh", "hhmm", "hh\\:mm", "hhmmss", "hh\\:mm\\:ss"];
 
     private static readonly string[] Prefixes = ["UTC", "GMT", "UT"];
 
@@ -31,11 +31,11 @@ public static class TimeZones
     };
 
     /// <summary>UTC under the name GMT.</summary>
-    public static TimeZoneInfo Gmt { get; } = Of(TimeSpan.Zero, "GMT");
+    public static TimeZoneInfo Gmt { get; } = CreateFixedZone(TimeSpan.Zero, "GMT");
 
     /// <summary>Finds a zone as it is written after a time. There, PST and PDT both mean the time zone of Los Angeles.</summary>
     /// <exception cref="FormatException">There is no such time zone.</exception>
-    internal static TimeZoneInfo OfText(string text) => Find(Abbreviations.GetValueOrDefault(text, text));
+    internal static TimeZoneInfo FindByNameOrAbbreviation(string text) => Find(Abbreviations.GetValueOrDefault(text, text));
 
     /// <summary>Finds a time zone by the name that Java has for it.</summary>
     /// <exception cref="FormatException">There is no such time zone.</exception>
@@ -45,19 +45,19 @@ public static class TimeZones
         var offset = name[prefix.Length..];
         if (name is "Z" || (offset.Length == 0 && prefix.Length > 0))
         {
-            return Of(TimeSpan.Zero, name);
+            return CreateFixedZone(TimeSpan.Zero, name);
         }
 
         if (offset.Length > 1 && offset[0] is '+' or '-')
         {
-            if (!TimeSpan.TryParseExact(offset[1..], Offsets, CultureInfo.InvariantCulture, out var size)
+            if (!TimeSpan.TryParseExact(offset[1..], OffsetFormats, CultureInfo.InvariantCulture, out var size)
                 || size > TimeSpan.FromHours(14))
             {
                 throw new FormatException($"'{name}' is no offset such as +02:00.");
             }
 
             var signedOffset = offset[0] == '-' ? -size : size;
-            return Of(signedOffset, prefix);
+            return CreateFixedZone(signedOffset, prefix);
         }
 
         // Validate the name, because the system opens a file with this name, and names may come from records.
@@ -81,7 +81,7 @@ public static class TimeZones
 
     /// <summary>A zone with a fixed offset from UTC.</summary>
     /// <param name="prefix">Precedes the offset in the zone's name.</param>
-    private static TimeZoneInfo Of(TimeSpan offset, string prefix)
+    private static TimeZoneInfo CreateFixedZone(TimeSpan offset, string prefix)
     {
         // TimeZoneInfo accepts only whole minutes.
         var minutes = TimeSpan.FromMinutes(Math.Truncate(offset.TotalMinutes));

@@ -50,7 +50,7 @@ internal static class CharacterClasses
     };
 
     /// <returns>The members of a class such as <c>Alpha</c>, <c>Greek</c> or <c>Lu</c>, for use between brackets.</returns>
-    public static string Named(string name, bool isNegated)
+    public static string FormatNamedClass(string name, bool isNegated)
     {
         var escapeLetter = isNegated ? 'P' : 'p';
         if (Categories.TryGetValue(name, out var category))
@@ -60,8 +60,8 @@ internal static class CharacterClasses
 
         if (Classes.TryGetValue(name, out var ranges) || Classes.TryGetValue($"Is{name}", out ranges))
         {
-            var members = isNegated ? Others(ranges) : ranges;
-            return string.Concat(members.Chunk(2).Select(range => $"{Escaped(range[0])}-{Escaped(range[1])}"));
+            var members = isNegated ? ComplementRanges(ranges) : ranges;
+            return string.Concat(members.Chunk(2).Select(range => $"{EscapeCharacter(range[0])}-{EscapeCharacter(range[1])}"));
         }
 
         // Java allows "Is" before a category, as in IsL and IsLu.
@@ -71,15 +71,15 @@ internal static class CharacterClasses
     }
 
     /// <summary>A character that means itself, inside and outside a class.</summary>
-    public static string Escaped(int character) => character switch
+    public static string EscapeCharacter(int character) => character switch
     {
-        > char.MaxValue => Supplementary(character, character),
+        > char.MaxValue => FormatSupplementaryRange(character, character),
         _ when char.IsAsciiLetterOrDigit((char)character) => ((char)character).ToString(),
         _ => string.Create(CultureInfo.InvariantCulture, $@"\u{character:X4}"),
     };
 
     /// <summary>A group that matches a range of characters above U+FFFF. Each is a surrogate pair, which a class of .NET cannot hold.</summary>
-    public static string Supplementary(int first, int last)
+    public static string FormatSupplementaryRange(int first, int last)
     {
         var from = char.ConvertFromUtf32(first);
         var to = char.ConvertFromUtf32(last);
@@ -96,7 +96,7 @@ internal static class CharacterClasses
     }
 
     /// <summary>The complement of the ranges.</summary>
-    private static string Others(string ranges)
+    private static string ComplementRanges(string ranges)
     {
         var complement = new StringBuilder();
         var next = 0;

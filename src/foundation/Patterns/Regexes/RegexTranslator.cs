@@ -13,8 +13,8 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
 {
     /// <summary>Nested classes use stack space.</summary>
     private const int MaxDepth = 100;
-    private const string Pair = @"[\uD800-\uDBFF][\uDC00-\uDFFF]";
-    private const string Word = "[0-9A-Z_a-z]";
+    private const string SurrogatePair = @"[\uD800-\uDBFF][\uDC00-\uDFFF]";
+    private const string WordCharacter = "[0-9A-Z_a-z]";
     private const string AnyCharacter = @"[\s\S]";
     private const string NoCharacter = @"[^\s\S]";
     private const int MaxCodePoint = 0x10FFFF;
@@ -23,9 +23,9 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
     private readonly StringBuilder _result = new();
 
     /// <summary>For each open group: its position in the result, and the flags that hold after it.</summary>
-    private readonly Stack<(int Start, string Flags)> _open = new();
+    private readonly Stack<(int Start, string Flags)> _openGroups = new();
     private string _flags = "";
-    private int _at;
+    private int _position;
 
     /// <summary>The names by group number. Unnamed groups and the whole match have an empty name.</summary>
     public List<string> GroupNames { get; } = [""];
@@ -34,7 +34,7 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
     {
         get
         {
-            if (dialect == RegexDialect.Re2 || Has('d'))
+            if (dialect == RegexDialect.Re2 || HasFlag('d'))
             {
                 return @"\n";
             }
@@ -50,46 +50,46 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
     public string Translate()
     {
         var atomStart = 0;
-        while (HasMore())
+        while (SkipToNextToken())
         {
             var start = _result.Length;
-            if (Take(@"\Q"))
+            if (TrySkip(@"\Q"))
             {
-                foreach (var character in Quoted())
+                foreach (var character in ReadQuotedCharacters())
                 {
                     atomStart = _result.Length;
                     _result.Append(character);
                 }
             }
-            else if (Take("("))
+            else if (TrySkip("("))
             {
-                _result.Append(Group());
+                _result.Append(TranslateGroupStart());
             }
-            else if (Take(")"))
+            else if (TrySkip(")"))
             {
-                if (!_open.TryPop(out var group))
+                if (!_openGroups.TryPop(out var group))
                 {
-                    throw Wrong("has a ) without a (");
+                    throw CreateSyntaxError("has a ) without a (");
                 }
 
                 atomStart = group.Start;
                 _flags = group.Flags;
                 _result.Append(')');
             }
-            else if (Quantifier() is { } quantifier)
+            else if (ReadQuantifier() is { } quantifier)
             {
                 AppendQuantifier(quantifier, atomStart);
             }
             else
             {
                 atomStart = start;
-                _result.Append(Atom());
+                _result.Append(TranslateAtom());
             }
         }
 
-        if (_open.Count != 0)
+        if (_openGroups.Count != 0)
         {
-            throw Wrong("has a ( without a )");
+            throw CreateSyntaxError("has a ( without a )");
         }
 
         return _result.ToString();
@@ -97,7 +97,7 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
 
     private void AppendQuantifier(string quantifier, int atomStart)
     {
-        if (_isJava && Take("+"))
+        if (_isJava && TrySkip("+"))
         {
             // .NET has no possessive quantifiers. An atomic group means the same.
             _result.Insert(atomStart, "(?>").Append(quantifier).Append(')');
@@ -105,69 +105,69 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         }
 
         _result.Append(quantifier);
-        if (Take("?"))
+        if (TrySkip("?"))
         {
             _result.Append('?');
         }
     }
 
-    private string Atom()
+    private string TranslateAtom()
     {
-        if (Take("|"))
+        if (TrySkip("|"))
         {
             return "|";
         }
 
-        if (Take("."))
+        if (TrySkip("."))
         {
             var lineEnds = isExact ? LineEnds : @"\n";
-            var members = Has('s') ? AnyCharacter : $"[^{lineEnds}]";
-            return OneOf(members);
+            var members = HasFlag('s') ? AnyCharacter : $"[^{lineEnds}]";
+            return MatchWholeCodePoint(members);
         }
 
-        if (Take("^"))
+        if (TrySkip("^"))
         {
-            return LineStart();
+            return TranslateLineStart();
         }
 
-        if (Take("$"))
+        if (TrySkip("$"))
         {
-            return LineEnd(isOfAnyLine: Has('m'));
+            return TranslateLineEnd(isOfAnyLine: HasFlag('m'));
         }
 
-        if (Take("["))
+        if (TrySkip("["))
         {
-            return Class(depth: 1);
+            return TranslateClass(depth: 1);
         }
 
-        if (Character() is { } character)
+        if (ReadCharacter() is { } character)
         {
-            return Escaped(character);
+            return EscapeCharacter(character);
         }
 
-        if (NamedClass() is { } namedClass)
+        if (ReadNamedClass() is { } namedClass)
         {
             var negation = namedClass.IsNegated ? "^" : "";
-            return OneOf($"[{negation}{Named(namedClass.Name, isNegated: false)}]");
+            return MatchWholeCodePoint($"[{negation}{FormatNamedClass(namedClass.Name, isNegated: false)}]");
         }
 
-        return Escape();
+        return TranslateEscape();
     }
 
-    private string LineStart()
+    private string TranslateLineStart()
     {
-        if (!Has('m'))
+        if (!HasFlag('m'))
         {
             return @"\A";
         }
 
-        var anchor = CanUseNativeAnchors ? "(?m:^)" : $"(?<![^{LineEnds}]){WholeLineEnd()}";
+        var anchor = CanUseNativeAnchors ? "(?m:^)" : $"(?<![^{LineEnds}]){GetCrLfGuard()}";
         // In Java, no line starts at the end of the text.
         var endGuard = _isJava ? @"(?!\z)" : "";
         return $"(?:{anchor}{endGuard})";
     }
 
-    private string LineEnd(bool isOfAnyLine)
+    private string TranslateLineEnd(bool isOfAnyLine)
     {
         if (!isOfAnyLine && !_isJava)
         {
@@ -180,33 +180,33 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         }
 
         var lookahead = isOfAnyLine ? $"(?![^{LineEnds}])" : $@"(?=(?:\r\n|[{LineEnds}])?\z)";
-        return $"(?:{lookahead}{WholeLineEnd()})";
+        return $"(?:{lookahead}{GetCrLfGuard()})";
     }
 
     // In Java, no line starts or ends between \r and \n.
-    private string WholeLineEnd() => _isJava ? @"(?!(?<=\r)\n)" : "";
+    private string GetCrLfGuard() => _isJava ? @"(?!(?<=\r)\n)" : "";
 
     /// <summary>Translates an escape that is neither a character nor a class. .NET judges those that are not listed here.</summary>
-    private string Escape()
+    private string TranslateEscape()
     {
-        var letter = pattern[_at + 1];
-        _at += 2;
+        var letter = pattern[_position + 1];
+        _position += 2;
         switch (letter)
         {
             // The words of .NET have letters of all scripts, like those of Java 17.
             case 'b' when isExact && !_isJava:
-                return $"(?(?<={Word})(?!{Word})|(?={Word}))";
+                return $"(?(?<={WordCharacter})(?!{WordCharacter})|(?={WordCharacter}))";
             case 'B' when isExact && !_isJava:
-                return $"(?(?<={Word})(?={Word})|(?!{Word}))";
+                return $"(?(?<={WordCharacter})(?={WordCharacter})|(?!{WordCharacter}))";
             case 'Z' when _isJava:
-                return LineEnd(isOfAnyLine: false);
+                return TranslateLineEnd(isOfAnyLine: false);
             case 'R':
                 return @"(?:\r\n|[\n-\r\u0085\u2028\u2029])";
-            case 'k' when Take("<"):
-                var group = GroupNames.IndexOf(Until(">"));
+            case 'k' when TrySkip("<"):
+                var group = GroupNames.IndexOf(ReadUntil(">"));
                 if (group <= 0)
                 {
-                    throw Wrong("refers to a group that is not there");
+                    throw CreateSyntaxError("refers to a group that is not there");
                 }
 
                 return $@"\k<{group}>";
@@ -223,54 +223,54 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
     private int ReadGroupNumber(char firstDigit)
     {
         var number = firstDigit - '0';
-        while (_at < pattern.Length && char.IsAsciiDigit(pattern[_at]))
+        while (_position < pattern.Length && char.IsAsciiDigit(pattern[_position]))
         {
-            var longerNumber = (number * 10) + pattern[_at] - '0';
+            var longerNumber = (number * 10) + pattern[_position] - '0';
             if (longerNumber >= GroupNames.Count)
             {
                 break;
             }
 
             number = longerNumber;
-            _at++;
+            _position++;
         }
 
         return number;
     }
 
     /// <summary>Reads one character that means itself, or an escape for one. Null if another escape is next.</summary>
-    private int? Character()
+    private int? ReadCharacter()
     {
-        if (!Take(@"\"))
+        if (!TrySkip(@"\"))
         {
-            if (dialect != RegexDialect.JavaScript && char.IsSurrogatePair(pattern, _at))
+            if (dialect != RegexDialect.JavaScript && char.IsSurrogatePair(pattern, _position))
             {
-                var codePoint = char.ConvertToUtf32(pattern, _at);
-                _at += 2;
+                var codePoint = char.ConvertToUtf32(pattern, _position);
+                _position += 2;
                 return codePoint;
             }
 
-            return pattern[_at++];
+            return pattern[_position++];
         }
 
-        var start = _at - 1;
-        if (_at >= pattern.Length)
+        var start = _position - 1;
+        if (_position >= pattern.Length)
         {
-            throw Wrong("ends with a backslash");
+            throw CreateSyntaxError("ends with a backslash");
         }
 
-        var letter = pattern[_at++];
+        var letter = pattern[_position++];
         if (ReadEscapedCharacter(letter) is not { } character)
         {
-            _at = start;
+            _position = start;
             return null;
         }
 
         var isHighSurrogate = character is >= 0xD800 and <= 0xDBFF;
         if (_isJava && isHighSurrogate && IsLowSurrogateEscapeNext())
         {
-            _at += @"\u".Length;
-            var lowSurrogate = (char)Hex(Next(4));
+            _position += @"\u".Length;
+            var lowSurrogate = (char)ParseHex(ReadText(4));
             return char.ConvertToUtf32((char)character, lowSurrogate);
         }
 
@@ -287,59 +287,59 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         'r' => '\r',
         't' => '\t',
         'v' when !_isJava => '\v',
-        'c' when _at < pattern.Length => ReadControlCharacter(),
-        'x' => Hex(ReadEscapeArgument(lengthWithoutBraces: 2)),
-        'u' => Hex(Next(4)),
-        '0' => Octal(0, maxDigits: _isJava ? 3 : 2),
-        >= '1' and <= '7' when dialect == RegexDialect.Re2 && IsOctalDigitNext() => Octal(letter - '0', maxDigits: 2),
+        'c' when _position < pattern.Length => ReadControlCharacter(),
+        'x' => ParseHex(ReadEscapeArgument(lengthWithoutBraces: 2)),
+        'u' => ParseHex(ReadText(4)),
+        '0' => ReadOctal(0, maxDigits: _isJava ? 3 : 2),
+        >= '1' and <= '7' when dialect == RegexDialect.Re2 && IsOctalDigitNext() => ReadOctal(letter - '0', maxDigits: 2),
         _ when char.IsAsciiLetterOrDigit(letter) => null,
         _ => letter,
     };
 
     private int ReadControlCharacter()
     {
-        var letter = pattern[_at++];
+        var letter = pattern[_position++];
         return _isJava ? letter ^ 64 : letter % 32;
     }
 
-    private string ReadEscapeArgument(int lengthWithoutBraces) => Take("{") ? Until("}") : Next(lengthWithoutBraces);
+    private string ReadEscapeArgument(int lengthWithoutBraces) => TrySkip("{") ? ReadUntil("}") : ReadText(lengthWithoutBraces);
 
     private bool IsLowSurrogateEscapeNext() =>
-        pattern.AsSpan(_at) is ['\\', 'u', 'd' or 'D', >= 'c' and <= 'f' or >= 'C' and <= 'F', ..];
+        pattern.AsSpan(_position) is ['\\', 'u', 'd' or 'D', >= 'c' and <= 'f' or >= 'C' and <= 'F', ..];
 
-    private bool IsOctalDigitNext() => _at < pattern.Length && pattern[_at] is >= '0' and <= '7';
+    private bool IsOctalDigitNext() => _position < pattern.Length && pattern[_position] is >= '0' and <= '7';
 
-    private int Hex(string digits)
+    private int ParseHex(string digits)
     {
         if (!uint.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var code) || code > MaxCodePoint)
         {
-            throw Wrong($"has no character with the code '{digits}'");
+            throw CreateSyntaxError($"has no character with the code '{digits}'");
         }
 
         return (int)code;
     }
 
-    private int Octal(int code, int maxDigits)
+    private int ReadOctal(int code, int maxDigits)
     {
         for (var digits = 0; digits < maxDigits && code * 8 <= byte.MaxValue && IsOctalDigitNext(); digits++)
         {
-            code = (code * 8) + pattern[_at] - '0';
-            _at++;
+            code = (code * 8) + pattern[_position] - '0';
+            _position++;
         }
 
         return code;
     }
 
     /// <summary>Reads an escape such as <c>\d</c> or <c>\p{Alpha}</c>. Null if another escape is next.</summary>
-    private (string Name, bool IsNegated)? NamedClass()
+    private (string Name, bool IsNegated)? ReadNamedClass()
     {
-        var letter = pattern[_at + 1];
+        var letter = pattern[_position + 1];
         if (!"dwshvp".Contains(letter, StringComparison.OrdinalIgnoreCase))
         {
             return null;
         }
 
-        _at += 2;
+        _position += 2;
         var name = char.ToLowerInvariant(letter) switch
         {
             'd' => "Digit",
@@ -355,56 +355,56 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
     }
 
     /// <summary>Translates the start of a group, or a change of flags. Of the flags, .NET gets only whether to ignore case.</summary>
-    private string Group()
+    private string TranslateGroupStart()
     {
-        if (Take("?#"))
+        if (TrySkip("?#"))
         {
-            Until(")");
+            ReadUntil(")");
             return "";
         }
 
-        _open.Push((_result.Length, _flags));
+        _openGroups.Push((_result.Length, _flags));
         ReadOnlySpan<string> sharedKinds = ["?=", "?!", "?>", "?<=", "?<!"];
         foreach (var kind in sharedKinds)
         {
-            if (Take(kind))
+            if (TrySkip(kind))
             {
                 return $"({kind}";
             }
         }
 
-        if (Take("?<") || Take("?P<"))
+        if (TrySkip("?<") || TrySkip("?P<"))
         {
-            return StartCapturingGroup(Until(">"));
+            return StartCapturingGroup(ReadUntil(">"));
         }
 
-        if (!Take("?"))
+        if (!TrySkip("?"))
         {
             return StartCapturingGroup(name: "");
         }
 
         ReadFlags();
-        var caseFlag = Has('i') ? "i" : "-i";
-        if (Take(")"))
+        var caseFlag = HasFlag('i') ? "i" : "-i";
+        if (TrySkip(")"))
         {
             // Flags alone open no group, and hold for the rest of the enclosing one.
-            _open.Pop();
+            _openGroups.Pop();
             return $"(?{caseFlag})";
         }
 
-        if (Take(":"))
+        if (TrySkip(":"))
         {
             return $"(?{caseFlag}:";
         }
 
-        throw Wrong("has an unknown kind of group");
+        throw CreateSyntaxError("has an unknown kind of group");
     }
 
     private string StartCapturingGroup(string name)
     {
         if (_isJava && name.Length > 0 && GroupNames.Contains(name))
         {
-            throw Wrong($"has the group {name} twice");
+            throw CreateSyntaxError($"has the group {name} twice");
         }
 
         GroupNames.Add(name);
@@ -414,9 +414,9 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
     private void ReadFlags()
     {
         var turnsOn = true;
-        while (_at < pattern.Length && "imsxduU-".Contains(pattern[_at], StringComparison.Ordinal))
+        while (_position < pattern.Length && "imsxduU-".Contains(pattern[_position], StringComparison.Ordinal))
         {
-            var flag = pattern[_at++];
+            var flag = pattern[_position++];
             if (flag == '-')
             {
                 turnsOn = false;
@@ -429,12 +429,12 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
     }
 
     /// <returns>Null if no quantifier is next. Except in Java, braces without a number are plain characters.</returns>
-    private string? Quantifier()
+    private string? ReadQuantifier()
     {
-        var rest = pattern.AsSpan(_at);
+        var rest = pattern.AsSpan(_position);
         if (rest[0] != '{')
         {
-            return rest[0] is '*' or '+' or '?' ? Next(1) : null;
+            return rest[0] is '*' or '+' or '?' ? ReadText(1) : null;
         }
 
         var afterBounds = rest[1..].TrimStart("0123456789,");
@@ -442,41 +442,41 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         var hasValidBounds = bounds is [>= '0' and <= '9', ..] && bounds.Count(',') < 2;
         if (hasValidBounds && afterBounds is ['}', ..])
         {
-            return Next(bounds.Length + "{}".Length);
+            return ReadText(bounds.Length + "{}".Length);
         }
 
         if (_isJava)
         {
-            throw Wrong("has braces without a number");
+            throw CreateSyntaxError("has braces without a number");
         }
 
         return null;
     }
 
     /// <summary>Translates a class, after its [, to an expression that matches one character. Intersections become lookaheads.</summary>
-    private string Class(int depth)
+    private string TranslateClass(int depth)
     {
         if (depth > MaxDepth)
         {
-            throw Wrong($"has more than {MaxDepth} classes within each other");
+            throw CreateSyntaxError($"has more than {MaxDepth} classes within each other");
         }
 
-        var isNegated = Take("^");
+        var isNegated = TrySkip("^");
         var parts = new List<string>();
         do
         {
-            parts.Add(Members(depth, isFirst: parts.Count == 0));
+            parts.Add(TranslateClassMembers(depth, isFirst: parts.Count == 0));
         }
-        while (Take("&&"));
+        while (TrySkip("&&"));
         parts.RemoveAll(part => part == "[]");
-        if (!Take("]") || (parts.Count == 0 && _isJava))
+        if (!TrySkip("]") || (parts.Count == 0 && _isJava))
         {
-            throw Wrong("has a [ without a ]");
+            throw CreateSyntaxError("has a [ without a ]");
         }
 
         if (parts.Count == 0)
         {
-            return OneOf(isNegated ? AnyCharacter : NoCharacter);
+            return MatchWholeCodePoint(isNegated ? AnyCharacter : NoCharacter);
         }
 
         var first = parts[0];
@@ -484,15 +484,15 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         if (parts.Count == 1 && isPlainClass)
         {
             var members = isNegated ? first.Insert(1, "^") : first;
-            return OneOf(members);
+            return MatchWholeCodePoint(members);
         }
 
         var lookaheads = string.Concat(parts.Skip(1).Select(part => $"(?={part})"));
-        var consumingPart = isPlainClass ? OneOf(first) : first;
+        var consumingPart = isPlainClass ? MatchWholeCodePoint(first) : first;
         var intersection = lookaheads + consumingPart;
         if (isNegated)
         {
-            return $"(?:(?!{intersection}){OneOf(AnyCharacter)})";
+            return $"(?:(?!{intersection}){MatchWholeCodePoint(AnyCharacter)})";
         }
 
         return $"(?:{intersection})";
@@ -500,44 +500,44 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
 
     /// <summary>Translates the members of a class up to its end, or up to the next intersection operator.</summary>
     /// <returns>A class of .NET if one can hold the members, and otherwise a group.</returns>
-    private string Members(int depth, bool isFirst)
+    private string TranslateClassMembers(int depth, bool isFirst)
     {
         var items = new StringBuilder();
         var alternatives = new List<string>();
         // Except in JavaScript, a ] that comes first does not end the class.
         var isBracketLiteral = isFirst && dialect != RegexDialect.JavaScript;
-        while (HasMore() && !IsAtEndOfMembers(isBracketLiteral))
+        while (SkipToNextToken() && !IsAtEndOfMembers(isBracketLiteral))
         {
             isBracketLiteral = false;
-            if (Take(@"\Q"))
+            if (TrySkip(@"\Q"))
             {
                 // A character above U+FFFF is translated to a group, which a class cannot hold.
-                var quoted = Quoted();
+                var quoted = ReadQuotedCharacters();
                 items.AppendJoin("", quoted.Where(character => character[0] != '('));
                 alternatives.AddRange(quoted.Where(character => character[0] == '('));
             }
-            else if (_isJava && Take("["))
+            else if (_isJava && TrySkip("["))
             {
-                alternatives.Add(Class(depth + 1));
+                alternatives.Add(TranslateClass(depth + 1));
             }
             else if (dialect == RegexDialect.Re2 && IsPosixClassNext())
             {
-                _at += 2;
-                var isNegated = Take("^");
-                items.Append(Named(Until(":]"), isNegated));
+                _position += 2;
+                var isNegated = TrySkip("^");
+                items.Append(FormatNamedClass(ReadUntil(":]"), isNegated));
             }
             else if (ReadClassCharacter() is { } first)
             {
-                var last = RangeEnd() ?? first;
+                var last = ReadRangeEnd() ?? first;
                 AddRange(first, last, items, alternatives);
             }
-            else if (NamedClass() is { } namedClass)
+            else if (ReadNamedClass() is { } namedClass)
             {
-                items.Append(Named(namedClass.Name, namedClass.IsNegated));
+                items.Append(FormatNamedClass(namedClass.Name, namedClass.IsNegated));
             }
             else
             {
-                throw Wrong($"has {Next(2)} in a class");
+                throw CreateSyntaxError($"has {ReadText(2)} in a class");
             }
         }
 
@@ -548,7 +548,7 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
 
         if (items.Length > 0)
         {
-            alternatives.Add(OneOf($"[{items}]"));
+            alternatives.Add(MatchWholeCodePoint($"[{items}]"));
         }
 
         return $"(?:{string.Join('|', alternatives)})";
@@ -561,49 +561,49 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         return isIntersection || isClassEnd;
     }
 
-    private bool IsPosixClassNext() => IsNext("[:") && pattern.IndexOf(":]", _at + 2, StringComparison.Ordinal) > 0;
+    private bool IsPosixClassNext() => IsNext("[:") && pattern.IndexOf(":]", _position + 2, StringComparison.Ordinal) > 0;
 
     /// <summary>In a class, <c>\b</c> is a backspace.</summary>
-    private int? ReadClassCharacter() => Take(@"\b") ? '\b' : Character();
+    private int? ReadClassCharacter() => TrySkip(@"\b") ? '\b' : ReadCharacter();
 
     /// <summary>Adds the characters up to U+FFFF to the items of a class, and the rest as an alternative.</summary>
     private void AddRange(int first, int last, StringBuilder items, List<string> alternatives)
     {
         if (last < first)
         {
-            throw Wrong("has a range in reverse order");
+            throw CreateSyntaxError("has a range in reverse order");
         }
 
         if (first <= char.MaxValue)
         {
-            items.Append(Escaped(first)).Append('-').Append(Escaped(Math.Min(last, char.MaxValue)));
+            items.Append(EscapeCharacter(first)).Append('-').Append(EscapeCharacter(Math.Min(last, char.MaxValue)));
         }
 
         if (last > char.MaxValue)
         {
-            alternatives.Add(Supplementary(Math.Max(first, char.MaxValue + 1), last));
+            alternatives.Add(FormatSupplementaryRange(Math.Max(first, char.MaxValue + 1), last));
         }
     }
 
     /// <returns>Null if no range follows. A hyphen before the end of the class, or before another class, is a plain character.</returns>
-    private int? RangeEnd()
+    private int? ReadRangeEnd()
     {
-        var start = _at;
-        if (Take("-") && HasMore())
+        var start = _position;
+        if (TrySkip("-") && SkipToNextToken())
         {
             var isNestedClassNext = _isJava && IsNext("[");
-            if (!IsNext("]") && !isNestedClassNext && Character() is { } last)
+            if (!IsNext("]") && !isNestedClassNext && ReadCharacter() is { } last)
             {
                 return last;
             }
         }
 
-        _at = start;
+        _position = start;
         return null;
     }
 
     /// <summary>Makes a class of .NET that includes surrogates, such as <c>[^a]</c>, match a surrogate pair as one character.</summary>
-    private string OneOf(string members)
+    private string MatchWholeCodePoint(string members)
     {
         if (!isExact || dialect == RegexDialect.JavaScript || !Regex.IsMatch("\uD83D", members))
         {
@@ -613,77 +613,77 @@ internal sealed class RegexTranslator(string pattern, RegexDialect dialect, bool
         if (_isJava)
         {
             // Java also matches a surrogate that stands alone. That needs an atomic group, which the linear engine lacks.
-            return $@"(?>{Pair}|{members}(?<!{Pair}))";
+            return $@"(?>{SurrogatePair}|{members}(?<!{SurrogatePair}))";
         }
 
-        return $@"(?:{Pair}|{members[..^1]}-[\uD800-\uDFFF]])";
+        return $@"(?:{SurrogatePair}|{members[..^1]}-[\uD800-\uDFFF]])";
     }
 
-    private List<string> Quoted()
+    private List<string> ReadQuotedCharacters()
     {
-        var end = pattern.IndexOf(@"\E", _at, StringComparison.Ordinal);
-        var quoted = end < 0 ? Next(pattern.Length - _at) : Until(@"\E");
-        return [.. quoted.EnumerateRunes().Select(rune => Escaped(rune.Value))];
+        var end = pattern.IndexOf(@"\E", _position, StringComparison.Ordinal);
+        var quoted = end < 0 ? ReadText(pattern.Length - _position) : ReadUntil(@"\E");
+        return [.. quoted.EnumerateRunes().Select(rune => EscapeCharacter(rune.Value))];
     }
 
     /// <summary>Skips the spaces and comments that the flag x allows. False at the end of the pattern.</summary>
-    private bool HasMore()
+    private bool SkipToNextToken()
     {
-        while (Has('x') && _at < pattern.Length && pattern[_at] is ' ' or (>= '\t' and <= '\r') or '#')
+        while (HasFlag('x') && _position < pattern.Length && pattern[_position] is ' ' or (>= '\t' and <= '\r') or '#')
         {
-            if (pattern[_at] == '#')
+            if (pattern[_position] == '#')
             {
-                var lineEnd = pattern.IndexOf('\n', _at);
-                _at = lineEnd >= 0 ? lineEnd : pattern.Length;
+                var lineEnd = pattern.IndexOf('\n', _position);
+                _position = lineEnd >= 0 ? lineEnd : pattern.Length;
             }
             else
             {
-                _at++;
+                _position++;
             }
         }
 
-        return _at < pattern.Length;
+        return _position < pattern.Length;
     }
 
-    private bool Has(char flag) => _flags.Contains(flag, StringComparison.Ordinal);
+    private bool HasFlag(char flag) => _flags.Contains(flag, StringComparison.Ordinal);
 
-    private bool IsNext(string text) => pattern.AsSpan(_at).StartsWith(text, StringComparison.Ordinal);
+    private bool IsNext(string text) => pattern.AsSpan(_position).StartsWith(text, StringComparison.Ordinal);
 
-    private bool Take(string text)
+    private bool TrySkip(string text)
     {
         if (!IsNext(text))
         {
             return false;
         }
 
-        _at += text.Length;
+        _position += text.Length;
         return true;
     }
 
-    private string Next(int length)
+    private string ReadText(int length)
     {
-        _at += length;
-        if (_at > pattern.Length)
+        _position += length;
+        if (_position > pattern.Length)
         {
-            throw Wrong("ends too early");
+            throw CreateSyntaxError("ends too early");
         }
 
-        return pattern.Substring(_at - length, length);
+        return pattern.Substring(_position - length, length);
     }
 
     /// <summary>Returns the text up to a delimiter, and skips the delimiter.</summary>
-    private string Until(string delimiter)
+    private string ReadUntil(string delimiter)
     {
-        var end = pattern.IndexOf(delimiter, _at, StringComparison.Ordinal);
+        var end = pattern.IndexOf(delimiter, _position, StringComparison.Ordinal);
         if (end < 0)
         {
-            throw Wrong($"lacks a {delimiter}");
+            throw CreateSyntaxError($"lacks a {delimiter}");
         }
 
-        var text = pattern[_at..end];
-        _at = end + delimiter.Length;
+        var text = pattern[_position..end];
+        _position = end + delimiter.Length;
         return text;
     }
 
-    private FormatException Wrong(string problem) => new($"The pattern {pattern} {problem}.");
+    private FormatException CreateSyntaxError(string problem) => new($"The pattern {pattern} {problem}.");
 }

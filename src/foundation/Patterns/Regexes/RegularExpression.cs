@@ -24,9 +24,9 @@ public sealed class RegularExpression
     private readonly RegexDialect _dialect;
     private readonly bool _isWhole;
     private readonly TimeSpan _timeout;
-    private readonly List<string> _groups;
-    private readonly Regex _plain;
-    private Regex? _exact;
+    private readonly List<string> _groupNames;
+    private readonly Regex _fastRegex;
+    private Regex? _exactRegex;
 
     /// <summary>Parses a pattern of the dialect.</summary>
     /// <param name="isWhole">Whether a match must cover the whole text.</param>
@@ -38,19 +38,19 @@ public sealed class RegularExpression
         _dialect = dialect;
         _isWhole = isWhole;
         _timeout = timeout ?? TimeSpan.FromSeconds(1);
-        _plain = Compile(isExact: false, out _groups);
+        _fastRegex = Compile(isExact: false, out _groupNames);
     }
 
     /// <summary>The number of groups, not counting the whole match.</summary>
-    public int Groups => _groups.Count - 1;
+    public int Groups => _groupNames.Count - 1;
 
     /// <summary>Whether the time to match an ASCII text is proportional to its length. Java's patterns always backtrack.</summary>
-    public bool IsLinear => _plain.Options.HasFlag(RegexOptions.NonBacktracking);
+    public bool IsLinear => _fastRegex.Options.HasFlag(RegexOptions.NonBacktracking);
 
     /// <summary>In RE2, whose texts are UTF-8, half of a surrogate pair counts as the replacement character.</summary>
     public bool IsMatch(string text)
     {
-        var regex = For(text);
+        var regex = SelectRegex(text);
         if (_dialect == RegexDialect.Re2 && HasSurrogates(text))
         {
             text = Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(text));
@@ -60,11 +60,11 @@ public sealed class RegularExpression
     }
 
     /// <summary>All matches in the text that do not overlap, from the left.</summary>
-    public IEnumerable<Match> Matches(string text) => For(text).Matches(text);
+    public IEnumerable<Match> Matches(string text) => SelectRegex(text).Matches(text);
 
     /// <summary>Replaces the matches in a text, from the left.</summary>
     /// <param name="count">The most matches to replace; -1 for all.</param>
-    public string Replace(string text, MatchEvaluator replace, int count = -1) => For(text).Replace(text, replace, count);
+    public string Replace(string text, MatchEvaluator replace, int count = -1) => SelectRegex(text).Replace(text, replace, count);
 
     /// <summary>Fills in a replacement in Java's syntax: $1 and ${name} refer to groups, and a backslash escapes the next character.</summary>
     /// <param name="match">A match of this expression, or <see cref="Match.Empty"/> to check the replacement.</param>
@@ -88,7 +88,7 @@ public sealed class RegularExpression
                     result.Append(replacement[i]);
                     break;
                 case '$':
-                    var group = GroupAt(replacement, ref i);
+                    var group = ReadGroupReference(replacement, ref i);
                     result.Append(match.Groups[group].ValueSpan);
                     break;
                 default:
@@ -102,15 +102,15 @@ public sealed class RegularExpression
 
     private static bool HasSurrogates(string text) => text.AsSpan().ContainsAnyInRange('\uD800', '\uDFFF');
 
-    private Regex For(string text)
+    private Regex SelectRegex(string text)
     {
         if (!NeedsExactTranslation(text))
         {
-            return _plain;
+            return _fastRegex;
         }
 
-        _exact ??= Compile(isExact: true, out _);
-        return _exact;
+        _exactRegex ??= Compile(isExact: true, out _);
+        return _exactRegex;
     }
 
     /// <summary>The exact translation is slower, and gives other results only for texts with these characters.</summary>
@@ -154,7 +154,7 @@ public sealed class RegularExpression
     }
 
     /// <param name="position">On entry, the index of the $; on return, the index of the last character of the group reference.</param>
-    private int GroupAt(string replacement, ref int position)
+    private int ReadGroupReference(string replacement, ref int position)
     {
         var startsName = position + 1 < replacement.Length && replacement[position + 1] == '{';
         var end = startsName ? replacement.IndexOf('}', position) : -1;
@@ -162,7 +162,7 @@ public sealed class RegularExpression
         {
             var name = replacement[(position + 2)..end];
             position = end;
-            var namedGroup = _groups.IndexOf(name);
+            var namedGroup = _groupNames.IndexOf(name);
             if (namedGroup <= 0)
             {
                 throw new FormatException($"There is no group {{{name}}}.");

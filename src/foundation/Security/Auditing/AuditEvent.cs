@@ -9,26 +9,26 @@ public abstract record AuditEvent(DateTimeOffset Time, string Method, string Hos
     private const int MaxLength = 256;
     private const int MaxNames = 20;
 
-    public string Method { get; } = Short(Method)!;
+    public string Method { get; } = Truncate(Method)!;
 
     /// <summary>An authorization decision: a client was allowed or denied an operation.</summary>
     public sealed record Decision(
         DateTimeOffset Time, string Method, Principal Principal, string Host, Operation Operation, Resource Resource, bool IsGranted)
         : AuditEvent(Time, Method, Host)
     {
-        public Resource Resource { get; } = Resource with { Name = Short(Resource.Name)! };
+        public Resource Resource { get; } = Resource with { Name = Truncate(Resource.Name)! };
 
         /// <summary>The client id; null if the client sent none.</summary>
-        public string? ClientId { get; init => field = Short(value); }
+        public string? ClientId { get; init => field = Truncate(value); }
 
         /// <summary>The request's correlation id; null over HTTP.</summary>
         public int? CorrelationId { get; init; }
 
         /// <summary>The names in a cluster-wide request, such as user names; empty for other requests.</summary>
-        public IReadOnlyList<string> About { get; init => field = Few(value); } = [];
+        public IReadOnlyList<string> About { get; init => field = TruncateNames(value); } = [];
 
         /// <summary>The path of an HTTP request, without its query; null for other requests.</summary>
-        public string? Path { get; init => field = Short(value); }
+        public string? Path { get; init => field = Truncate(value); }
     }
 
     /// <summary>A client failed to authenticate.</summary>
@@ -37,18 +37,18 @@ public abstract record AuditEvent(DateTimeOffset Time, string Method, string Hos
     public sealed record FailedLogin(DateTimeOffset Time, string Method, string Host, string Mechanism, string Reason)
         : AuditEvent(Time, Method, Host)
     {
-        public string Reason { get; } = Short(Reason)!;
+        public string Reason { get; } = Truncate(Reason)!;
     }
 
-    private static IReadOnlyList<string> Few(IReadOnlyList<string> names)
+    private static IReadOnlyList<string> TruncateNames(IReadOnlyList<string> names)
     {
         if (names.Count <= MaxNames)
         {
-            return [.. names.Select(name => Short(name)!)];
+            return [.. names.Select(name => Truncate(name)!)];
         }
 
-        return [.. names.Take(MaxNames).Select(name => Short(name)!), $"and {names.Count - MaxNames} more"];
+        return [.. names.Take(MaxNames).Select(name => Truncate(name)!), $"and {names.Count - MaxNames} more"];
     }
 
-    private static string? Short(string? text) => text?.Length > MaxLength ? text[..MaxLength] + "…" : text;
+    private static string? Truncate(string? text) => text?.Length > MaxLength ? text[..MaxLength] + "…" : text;
 }

@@ -28,7 +28,7 @@ public sealed class AuditTrail(string topic, AuditedKinds kinds, TimeProvider ti
     /// <summary>The method name of a login on a Kafka listener.</summary>
     public const string KafkaLogin = "kafka.Authentication";
 
-    private readonly Channel<AuditEvent> _waiting = Channel.CreateBounded<AuditEvent>(new BoundedChannelOptions(MaxWaiting) { SingleReader = true });
+    private readonly Channel<AuditEvent> _queue = Channel.CreateBounded<AuditEvent>(new BoundedChannelOptions(MaxWaiting) { SingleReader = true });
     private long _dropped;
 
     /// <summary>The service that writes the events.</summary>
@@ -36,12 +36,12 @@ public sealed class AuditTrail(string topic, AuditedKinds kinds, TimeProvider ti
 
     public string Topic => topic;
 
-    public ChannelReader<AuditEvent> Waiting => _waiting.Reader;
+    public ChannelReader<AuditEvent> Waiting => _queue.Reader;
 
     /// <summary>Whether a decision is audited. Call it before building the event.</summary>
     public bool Wants(Principal principal, Operation operation, Resource resource, bool isGranted)
     {
-        if (isGranted && (kinds & KindOf(operation, resource.Type)) == 0)
+        if (isGranted && (kinds & GetAuditedKind(operation, resource.Type)) == 0)
         {
             return false;
         }
@@ -66,8 +66,8 @@ public sealed class AuditTrail(string topic, AuditedKinds kinds, TimeProvider ti
     {
         // Rejections may fill only half of the queue, because one request can cause thousands. The rest is kept for granted operations.
         var isRejection = happened is not AuditEvent.Decision { IsGranted: true };
-        var exceedsRejectionLimit = isRejection && _waiting.Reader.Count >= MaxWaiting / 2;
-        if (exceedsRejectionLimit || !_waiting.Writer.TryWrite(happened))
+        var exceedsRejectionLimit = isRejection && _queue.Reader.Count >= MaxWaiting / 2;
+        if (exceedsRejectionLimit || !_queue.Writer.TryWrite(happened))
         {
             Drop(1);
         }
@@ -82,9 +82,9 @@ public sealed class AuditTrail(string topic, AuditedKinds kinds, TimeProvider ti
     public void Drop(long count) => Interlocked.Add(ref _dropped, count);
 
     /// <summary>Takes no more events. Those that wait can still be read.</summary>
-    public void End() => _waiting.Writer.TryComplete();
+    public void End() => _queue.Writer.TryComplete();
 
-    private static AuditedKinds KindOf(Operation operation, ResourceType type) => operation switch
+    private static AuditedKinds GetAuditedKind(Operation operation, ResourceType type) => operation switch
     {
         Operation.Create or Operation.Delete or Operation.Alter or Operation.AlterConfigs => AuditedKinds.Management,
         Operation.Write when type == ResourceType.Topic => AuditedKinds.Produce,

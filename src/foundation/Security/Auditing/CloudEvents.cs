@@ -16,7 +16,7 @@ public sealed class CloudEvents(string clusterId)
 
     private const string TypePrefix = "io.confluent.kafka.server/";
 
-    private static readonly JsonWriterOptions Readable = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+    private static readonly JsonWriterOptions WriterOptions = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     private readonly string _source = $"crn:///kafka={clusterId}";
 
@@ -24,9 +24,9 @@ public sealed class CloudEvents(string clusterId)
     public byte[] Write(AuditEvent happened, long dropped)
     {
         using var stream = new MemoryStream();
-        using (var json = new Utf8JsonWriter(stream, Readable))
+        using (var json = new Utf8JsonWriter(stream, WriterOptions))
         {
-            var subject = happened is AuditEvent.Decision { Resource: var resource } ? NameOf(resource) : _source;
+            var subject = happened is AuditEvent.Decision { Resource: var resource } ? FormatResourceName(resource) : _source;
             var type = happened is AuditEvent.Decision ? "authorization" : "authentication";
             json.WriteStartObject();
             json.WriteString("specversion", "1.0");
@@ -123,7 +123,7 @@ public sealed class CloudEvents(string clusterId)
         json.WriteEndObject();
     }
 
-    private string NameOf(Resource resource) => resource.Type switch
+    private string FormatResourceName(Resource resource) => resource.Type switch
     {
         ResourceType.Topic => $"{_source}/topic={Uri.EscapeDataString(resource.Name)}",
         ResourceType.Group => $"{_source}/group={Uri.EscapeDataString(resource.Name)}",

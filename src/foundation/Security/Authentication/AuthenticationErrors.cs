@@ -4,25 +4,25 @@ namespace Milena.Security.Authentication;
 internal static class AuthenticationErrors
 {
     private const int MaxLoggedNameLength = 100;
-    private const string TooOld = "librdkafka is too old for SCRAM: update it to 2.6.1 or later, or use sasl.mechanism=PLAIN";
+    private const string OldLibrdkafkaAdvice = "librdkafka is too old for SCRAM: update it to 2.6.1 or later, or use sasl.mechanism=PLAIN";
 
     public static ExchangeStep AfterTheEnd { get; } =
         new ExchangeStep.Rejected("the client continued after its authentication was over", "Authentication is already over.");
 
     public static ExchangeStep OldLibrdkafka { get; } =
-        new ExchangeStep.Rejected($"its {TooOld}", $"Authentication failed: this client's {TooOld}.");
+        new ExchangeStep.Rejected($"its {OldLibrdkafkaAdvice}", $"Authentication failed: this client's {OldLibrdkafkaAdvice}.");
 
     public static ExchangeStep.Rejected WrongCredentials(string user) =>
-        new($"wrong password or unknown user '{Shown(user)}'", "Authentication failed: wrong user name or password.");
+        new($"wrong password or unknown user '{SanitizeForLog(user)}'", "Authentication failed: wrong user name or password.");
 
     public static ExchangeStep.Rejected Malformed(string rule) => new($"malformed message: {rule}", $"Authentication failed: {rule}.");
 
     public static ExchangeStep.Rejected ActsAsAnother(string user, string actAs) => new(
-        $"user '{Shown(user)}' asked to act as '{Shown(actAs)}'",
+        $"user '{SanitizeForLog(user)}' asked to act as '{SanitizeForLog(actAs)}'",
         "Authentication failed: a client cannot act as another user than the authenticated one.");
 
     /// <summary>Shortens a name from a client and replaces control characters, so that it is safe in a log line.</summary>
-    public static string Shown(string name)
+    public static string SanitizeForLog(string name)
     {
         var truncated = name.Length <= MaxLoggedNameLength ? name : name[..MaxLoggedNameLength] + "…";
         return string.Create(truncated.Length, truncated, (sanitized, text) =>

@@ -24,7 +24,7 @@ public sealed class DelegationTokens(string key, Func<string, ValueTask<IssuedTo
     public byte[] HmacOf(string id) => HMACSHA512.HashData(_key, Encoding.UTF8.GetBytes(id));
 
     /// <summary>Exists for every id, so that a login does not show which tokens there are. The password is the HMAC in Base64.</summary>
-    internal ScramCredential CredentialOf(ScramHash hash, string id) => ScramCredential.Of(hash, Convert.ToBase64String(HmacOf(id)));
+    internal ScramCredential DeriveCredential(ScramHash hash, string id) => ScramCredential.Of(hash, Convert.ToBase64String(HmacOf(id)));
 
     /// <summary>Called for a client that has proved that it knows the token's secret.</summary>
     internal async ValueTask<ExchangeStep> AcceptAsync(string id, ReadOnlyMemory<byte> last)
@@ -33,7 +33,7 @@ public sealed class DelegationTokens(string key, Func<string, ValueTask<IssuedTo
         if (token is null || token.ExpiryMs <= time.GetUtcNow().ToUnixTimeMilliseconds())
         {
             return new ExchangeStep.Rejected(
-                $"its delegation token '{AuthenticationErrors.Shown(id)}' has expired",
+                $"its delegation token '{AuthenticationErrors.SanitizeForLog(id)}' has expired",
                 "Authentication failed: the delegation token has expired.");
         }
 

@@ -42,17 +42,17 @@ public sealed class ConfiguredPasswords : IPasswords
 {
     private readonly byte[] _key = RandomNumberGenerator.GetBytes(32);
     private readonly Dictionary<string, byte[]> _digests;
-    private readonly byte[] _nobody = RandomNumberGenerator.GetBytes(32);
+    private readonly byte[] _unknownUserDigest = RandomNumberGenerator.GetBytes(32);
 
     public ConfiguredPasswords(IEnumerable<KeyValuePair<string, string>> passwords) =>
-        _digests = passwords.ToDictionary(user => user.Key, user => Digest(user.Value), StringComparer.Ordinal);
+        _digests = passwords.ToDictionary(user => user.Key, user => ComputeDigest(user.Value), StringComparer.Ordinal);
 
     public ValueTask<bool> VerifyAsync(string user, string password, CancellationToken cancellation = default)
     {
         // Compare digests of equal length, so that timing reveals neither the password's length nor whether the user exists.
         var userExists = _digests.TryGetValue(user, out var expected);
-        return new(CryptographicOperations.FixedTimeEquals(Digest(password), expected ?? _nobody) && userExists);
+        return new(CryptographicOperations.FixedTimeEquals(ComputeDigest(password), expected ?? _unknownUserDigest) && userExists);
     }
 
-    private byte[] Digest(string password) => HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes(password));
+    private byte[] ComputeDigest(string password) => HMACSHA256.HashData(_key, Encoding.UTF8.GetBytes(password));
 }

@@ -5,7 +5,7 @@ namespace Milena.Security.Authentication;
 /// <summary>The initial user of a cluster without users, in the syntax of Kafka's <c>kafka-storage format --add-scram</c>.</summary>
 public sealed record InitialUser(string Name, ScramHash Hash, ScramCredential Credential)
 {
-    private const string Form = "SCRAM-SHA-512=[name=admin,password=SECRET]";
+    private const string Example = "SCRAM-SHA-512=[name=admin,password=SECRET]";
 
     /// <param name="text">
     /// The mechanism, followed in brackets by <c>name</c>, either <c>password</c> or <c>saltedpassword</c>, and optionally <c>salt</c> and
@@ -16,20 +16,20 @@ public sealed record InitialUser(string Name, ScramHash Hash, ScramCredential Cr
     {
         if (text.Trim().Split('=', 2) is not [var mechanism, ['[', .. var inner, ']']] || ScramHashes.Find(mechanism.Trim()) is not { } hash)
         {
-            throw new FormatException($"A first user is written as {Form}, with SCRAM-SHA-256 or SCRAM-SHA-512 in front.");
+            throw new FormatException($"A first user is written as {Example}, with SCRAM-SHA-256 or SCRAM-SHA-512 in front.");
         }
 
-        var values = Values(inner);
+        var values = ParsePairs(inner);
         var iterations = ScramCredential.MinIterations;
         if (values.Remove("iterations", out var iterationsText))
         {
             iterations = ParseIterations(iterationsText);
         }
 
-        var salt = values.Remove("salt", out var saltText) ? Decode("salt", saltText) : null;
+        var salt = values.Remove("salt", out var saltText) ? DecodeBase64("salt", saltText) : null;
         if (!values.Remove("name", out var name) || name.Length == 0)
         {
-            throw new FormatException($"A first user has a name: {Form}.");
+            throw new FormatException($"A first user has a name: {Example}.");
         }
 
         var hasPassword = values.Remove("password", out var password);
@@ -40,10 +40,10 @@ public sealed record InitialUser(string Name, ScramHash Hash, ScramCredential Cr
         if (!(isPasswordForm || isSaltedForm) || hasUnknownKeys)
         {
             throw new FormatException(
-                $"A first user has either a password, or a saltedpassword with its salt, and nothing but name, salt and iterations beside: {Form}.");
+                $"A first user has either a password, or a saltedpassword with its salt, and nothing but name, salt and iterations beside: {Example}.");
         }
 
-        var saltedPassword = saltedText is null ? null : Decode("saltedpassword", saltedText);
+        var saltedPassword = saltedText is null ? null : DecodeBase64("saltedpassword", saltedText);
         if (saltedPassword is not null && saltedPassword.Length != hash.Length())
         {
             throw new FormatException($"A salted password for {hash.MechanismName()} has {hash.Length()} bytes.");
@@ -69,7 +69,7 @@ public sealed record InitialUser(string Name, ScramHash Hash, ScramCredential Cr
         return iterations;
     }
 
-    private static Dictionary<string, string> Values(string text)
+    private static Dictionary<string, string> ParsePairs(string text)
     {
         var values = new Dictionary<string, string>();
         var position = 0;
@@ -78,7 +78,7 @@ public sealed record InitialUser(string Name, ScramHash Hash, ScramCredential Cr
             var equalsIndex = text.IndexOf('=', position);
             if (equalsIndex < 0)
             {
-                throw new FormatException($"Between the brackets of a first user stand pairs with = and commas between: {Form}.");
+                throw new FormatException($"Between the brackets of a first user stand pairs with = and commas between: {Example}.");
             }
 
             var key = text[position..equalsIndex].Trim();
@@ -113,7 +113,7 @@ public sealed record InitialUser(string Name, ScramHash Hash, ScramCredential Cr
         return values;
     }
 
-    private static byte[] Decode(string key, string text)
+    private static byte[] DecodeBase64(string key, string text)
     {
         var bytes = new byte[text.Length];
         if (!Convert.TryFromBase64String(text, bytes, out var length) || length <= 0)

@@ -18,7 +18,7 @@ public sealed class OAuthBearerMechanism(ITokens tokens) : IMechanism
     /// Reads <c>n,[a=name to act as],</c> and then pairs <c>key=value</c>, with a byte 1 before each and two after the last. The
     /// token is in the pair <c>auth</c>.
     /// </summary>
-    private static bool TryRead(ReadOnlySpan<byte> message, out string? actAs, out string token)
+    private static bool TryParseMessage(ReadOnlySpan<byte> message, out string? actAs, out string token)
     {
         actAs = null;
         token = "";
@@ -34,7 +34,7 @@ public sealed class OAuthBearerMechanism(ITokens tokens) : IMechanism
             return false;
         }
 
-        if (name.Length > 0 && !ScramText.TryName(name, "a=", out actAs))
+        if (name.Length > 0 && !ScramText.TryReadName(name, "a=", out actAs))
         {
             return false;
         }
@@ -58,17 +58,17 @@ public sealed class OAuthBearerMechanism(ITokens tokens) : IMechanism
 
     private sealed class Exchange(ITokens tokens) : IExchange
     {
-        private bool _over;
+        private bool _isFinished;
 
         public async ValueTask<ExchangeStep> NextAsync(ReadOnlyMemory<byte> message, CancellationToken cancellation)
         {
-            if (_over)
+            if (_isFinished)
             {
                 return AuthenticationErrors.AfterTheEnd;
             }
 
-            _over = true;
-            if (!TryRead(message.Span, out var actAs, out var token))
+            _isFinished = true;
+            if (!TryParseMessage(message.Span, out var actAs, out var token))
             {
                 return AuthenticationErrors.Malformed("a message of OAUTHBEARER has a header n,, and a pair auth=Bearer TOKEN");
             }

@@ -6,14 +6,14 @@ namespace Milena.Security.Authentication;
 /// <param name="services">Null if services cannot log in through this mechanism.</param>
 public sealed class PlainMechanism(IPasswords passwords, ServiceLogins? services = null) : IMechanism
 {
-    private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
 
     public string Name => "PLAIN";
 
     public IExchange Begin(ClientOrigin origin) => new Exchange(passwords, services ?? ServiceLogins.None, origin);
 
     /// <summary>Reads <c>[name to act as] NUL name NUL password</c>.</summary>
-    private static bool TryRead(ReadOnlySpan<byte> message, out string actAs, out string user, out string password)
+    private static bool TryParseMessage(ReadOnlySpan<byte> message, out string actAs, out string user, out string password)
     {
         actAs = "";
         user = "";
@@ -26,7 +26,7 @@ public sealed class PlainMechanism(IPasswords passwords, ServiceLogins? services
         string[] parts;
         try
         {
-            parts = Strict.GetString(message).Split('\0', 4);
+            parts = StrictUtf8.GetString(message).Split('\0', 4);
         }
         catch (DecoderFallbackException)
         {
@@ -46,22 +46,22 @@ public sealed class PlainMechanism(IPasswords passwords, ServiceLogins? services
 
     private sealed class Exchange(IPasswords passwords, ServiceLogins services, ClientOrigin origin) : IExchange
     {
-        private bool _over;
+        private bool _isFinished;
 
         public async ValueTask<ExchangeStep> NextAsync(ReadOnlyMemory<byte> message, CancellationToken cancellation)
         {
-            if (_over)
+            if (_isFinished)
             {
                 return AuthenticationErrors.AfterTheEnd;
             }
 
-            _over = true;
-            if (!TryRead(message.Span, out var actAs, out var user, out var password))
+            _isFinished = true;
+            if (!TryParseMessage(message.Span, out var actAs, out var user, out var password))
             {
                 return AuthenticationErrors.Malformed("a PLAIN message has a name and a password, as UTF-8 and after one NUL byte each");
             }
 
-            if (!ServiceLogins.IsPossible(user, actAs))
+            if (!ServiceLogins.IsValidActAs(user, actAs))
             {
                 return AuthenticationErrors.ActsAsAnother(user, actAs);
             }

@@ -15,44 +15,44 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
 {
     public string Name => users.Hash.MechanismName();
 
-    public IExchange Begin(ClientOrigin origin) => new Exchange(users, services ?? ServiceLogins.None, tokens, origin, NewNonce());
+    public IExchange Begin(ClientOrigin origin) => new Exchange(users, services ?? ServiceLogins.None, tokens, origin, CreateNonce());
 
     /// <summary>Begins a login for a protocol that names the user beforehand, as PostgreSQL's does. The client can act as no other user.</summary>
-    public IExchange BeginFor(string user) => new Exchange(users, ServiceLogins.None, tokens: null, default, NewNonce(), user);
+    public IExchange BeginFor(string user) => new Exchange(users, ServiceLogins.None, tokens: null, default, CreateNonce(), user);
 
     /// <summary>An exchange with a fixed server nonce, for the test vectors of the RFCs.</summary>
     internal IExchange Begin(string serverNonce) => new Exchange(users, ServiceLogins.None, tokens, default, serverNonce);
 
-    private static string NewNonce() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(24));
+    private static string CreateNonce() => Convert.ToBase64String(RandomNumberGenerator.GetBytes(24));
 
     private sealed class Exchange(
         ScramUsers users, ServiceLogins services, DelegationTokens? tokens, ClientOrigin origin, string serverNonce, string? user = null) : IExchange
     {
-        private ClientFirst? _first;
+        private ClientFirst? _clientFirst;
         private ScramCredential? _credential;
-        private bool _exists;
-        private bool _over;
+        private bool _userExists;
+        private bool _isFinished;
         private string _serverFirst = "";
 
         public ValueTask<ExchangeStep> NextAsync(ReadOnlyMemory<byte> message, CancellationToken cancellation)
         {
-            if (_over)
+            if (_isFinished)
             {
                 return new(AuthenticationErrors.AfterTheEnd);
             }
 
-            var step = _first is null ? Challenge(message.Span) : Validate(_first, message.Span);
-            _over = step is not ExchangeStep.Challenge;
+            var step = _clientFirst is null ? HandleClientFirst(message.Span) : HandleClientFinal(_clientFirst, message.Span);
+            _isFinished = step is not ExchangeStep.Challenge;
             // A proof for a token says only that its secret is right. Its owner and its expiry are in the cluster's metadata.
-            if (step is ExchangeStep.Accepted accepted && _first!.IsOfToken)
+            if (step is ExchangeStep.Accepted accepted && _clientFirst!.IsOfToken)
             {
-                return tokens!.AcceptAsync(_first.User, accepted.Bytes);
+                return tokens!.AcceptAsync(_clientFirst.User, accepted.Bytes);
             }
 
             return new(step);
         }
 
-        private ExchangeStep Challenge(ReadOnlySpan<byte> message)
+        private ExchangeStep HandleClientFirst(ReadOnlySpan<byte> message)
         {
             if (!ClientFirst.TryRead(message, out var first, out var problem, user))
             {
@@ -65,27 +65,27 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
             }
 
             var impersonatesWithToken = first.IsOfToken && first.ActAs.Length > 0;
-            if (!ServiceLogins.IsPossible(first.User, first.ActAs) || impersonatesWithToken)
+            if (!ServiceLogins.IsValidActAs(first.User, first.ActAs) || impersonatesWithToken)
             {
                 return AuthenticationErrors.ActsAsAnother(first.User, first.ActAs);
             }
 
-            _first = first;
+            _clientFirst = first;
             if (first.IsOfToken)
             {
-                _credential = tokens!.CredentialOf(users.Hash, first.User);
-                _exists = true;
+                _credential = tokens!.DeriveCredential(users.Hash, first.User);
+                _userExists = true;
             }
             else
             {
-                (_credential, _exists) = users.Find(first.User);
+                (_credential, _userExists) = users.Find(first.User);
             }
 
             _serverFirst = $"r={first.Nonce}{serverNonce},s={Convert.ToBase64String(_credential.Salt.Span)},i={_credential.Iterations}";
             return new ExchangeStep.Challenge(Encoding.UTF8.GetBytes(_serverFirst));
         }
 
-        private ExchangeStep Validate(ClientFirst first, ReadOnlySpan<byte> message)
+        private ExchangeStep HandleClientFinal(ClientFirst first, ReadOnlySpan<byte> message)
         {
             if (!ClientFinal.TryRead(message, out var last))
             {
@@ -119,7 +119,7 @@ public sealed class ScramMechanism(ScramUsers users, ServiceLogins? services = n
 
             var isProofValid = CryptographicOperations.FixedTimeEquals(hash.Digest(signature), _credential.StoredKey.Span);
             var serverSignature = hash.Hmac(_credential.ServerKey.Span, authMessage);
-            if (!isProofValid || !_exists)
+            if (!isProofValid || !_userExists)
             {
                 return AuthenticationErrors.WrongCredentials(first.User) with { Bytes = "e=invalid-proof"u8.ToArray() };
             }

@@ -32,12 +32,12 @@ internal sealed record ClientFirst(string Header, string Bare, string ActAs, str
             return false;
         }
 
-        if (!ScramText.TryName(actAs, "a=", out var actAsName) && actAs.Length > 0)
+        if (!ScramText.TryReadName(actAs, "a=", out var actAsName) && actAs.Length > 0)
         {
             return false;
         }
 
-        if (user is null && !ScramText.TryName(name, "n=", out user))
+        if (user is null && !ScramText.TryReadName(name, "n=", out user))
         {
             return false;
         }
@@ -94,7 +94,7 @@ internal sealed record ClientFinal(string Binding, string Nonce, string WithoutP
 
 internal static class ScramText
 {
-    private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
+    private static readonly UTF8Encoding StrictUtf8 = new(false, throwOnInvalidBytes: true);
 
     public static bool TryDecode(ReadOnlySpan<byte> message, out string text)
     {
@@ -106,7 +106,7 @@ internal static class ScramText
 
         try
         {
-            text = Strict.GetString(message);
+            text = StrictUtf8.GetString(message);
             return !text.Contains('\0');
         }
         catch (DecoderFallbackException)
@@ -116,7 +116,7 @@ internal static class ScramText
     }
 
     /// <summary>Reads a name, in which <c>=2C</c> is a comma and <c>=3D</c> an equals sign.</summary>
-    public static bool TryName(string field, string prefix, [NotNullWhen(true)] out string? name)
+    public static bool TryReadName(string field, string prefix, [NotNullWhen(true)] out string? name)
     {
         name = null;
         if (!field.StartsWith(prefix, StringComparison.Ordinal) || field.Length == prefix.Length)

@@ -28,11 +28,11 @@ public sealed class ScramUsers(ScramHash hash, IScramCredentials credentials)
     /// <returns>The credential, and whether the user exists.</returns>
     public (ScramCredential Credential, bool Exists) Find(string user)
     {
-        var decoy = Invent(user);
+        var decoy = CreateDecoyCredential(user);
         return credentials.Find(user) is { } known ? (known, true) : (decoy, false);
     }
 
-    private ScramCredential Invent(string user)
+    private ScramCredential CreateDecoyCredential(string user)
     {
         var template = credentials.First;
         var key = template is null ? _keyWithoutUsers : template.ServerKey.Span;

@@ -15,7 +15,7 @@ public sealed class ServiceLogins(Func<Principal, ClientOrigin, bool> isBroker, 
     internal static ServiceLogins None { get; } = new((_, _) => false);
 
     /// <summary>Whether a login could ever act as that name: it is empty, the user itself, or a principal of type Service or User.</summary>
-    internal static bool IsPossible(string user, string actAs) =>
+    internal static bool IsValidActAs(string user, string actAs) =>
         actAs.Length == 0 || actAs == user || Requester.Parse(actAs).Principal.Type is Principal.ServiceType or Principal.UserType;
 
     /// <summary>Called after the user has authenticated.</summary>
@@ -28,7 +28,7 @@ public sealed class ServiceLogins(Func<Principal, ClientOrigin, bool> isBroker, 
         }
 
         var (target, host) = Requester.Parse(actAs);
-        if (IsPossible(user, actAs) && isBroker(Principal.User(user), origin) && MayImpersonate(target, host, user, origin))
+        if (IsValidActAs(user, actAs) && isBroker(Principal.User(user), origin) && MayImpersonate(target, host, user, origin))
         {
             return new ExchangeStep.Accepted(target, last) { Host = host };
         }

@@ -19,11 +19,11 @@ public sealed class ClientQuotas(
     private const int MaxBuckets = 50_000;
 
     /// <summary>Below this number, idle buckets are not removed.</summary>
-    private const int FewBuckets = 1000;
+    private const int MinBucketsToSweep = 1000;
 
     private readonly ConcurrentDictionary<Holder, TokenBucket> _buckets = new();
     private readonly long _startedAt = time.GetTimestamp();
-    private int _count;
+    private int _bucketCount;
     private long _sweptAt;
 
     /// <summary>The key of a bucket. A null part means that all users, or all client ids, share the bucket.</summary>
@@ -36,53 +36,53 @@ public sealed class ClientQuotas(
     public TimeSpan Sample { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>The current number of buckets.</summary>
-    internal int Buckets => Volatile.Read(ref _count);
+    internal int Buckets => Volatile.Read(ref _bucketCount);
 
     /// <summary>Counts a client's usage.</summary>
     /// <param name="key">One of <see cref="QuotaKeys"/>.</param>
     /// <returns>How long to throttle the client; zero if it is within its quota or has none.</returns>
     public TimeSpan Take(string key, Principal principal, string? clientId, double amount)
     {
-        var (holder, rate) = Find(key, principal, clientId ?? "");
+        var (holder, rate) = FindQuota(key, principal, clientId ?? "");
         if (holder.Key is null)
         {
             return TimeSpan.Zero;
         }
 
-        return BucketOf(holder, rate).Take(amount, rate, Burst(rate), Now);
+        return GetOrCreateBucket(holder, rate).Take(amount, rate, GetBurst(rate), Now);
     }
 
     /// <summary>Takes an amount only where the client has not used up its quota.</summary>
     /// <returns>Zero where it was taken, else when to try again.</returns>
     public TimeSpan TryTake(string key, Principal principal, string? clientId, double amount)
     {
-        var (holder, rate) = Find(key, principal, clientId ?? "");
+        var (holder, rate) = FindQuota(key, principal, clientId ?? "");
         if (holder.Key is null)
         {
             return TimeSpan.Zero;
         }
 
-        return BucketOf(holder, rate).TryTake(amount, rate, Burst(rate), Now);
+        return GetOrCreateBucket(holder, rate).TryTake(amount, rate, GetBurst(rate), Now);
     }
 
     /// <summary>How many bytes of records a response to a consumer may have now; never more than one burst.</summary>
     /// <returns>Zero if the consumer has used up its quota; null if it has none.</returns>
     public int? FindFetchAllowance(Principal principal, string? clientId)
     {
-        var (holder, rate) = Find(QuotaKeys.ConsumerByteRate, principal, clientId ?? "");
+        var (holder, rate) = FindQuota(QuotaKeys.ConsumerByteRate, principal, clientId ?? "");
         if (holder.Key is null)
         {
             return null;
         }
 
-        var balance = BucketOf(holder, rate).GetBalance(rate, Burst(rate), Now);
+        var balance = GetOrCreateBucket(holder, rate).GetBalance(rate, GetBurst(rate), Now);
         if (balance < 0)
         {
             return 0;
         }
 
         // Lend one sample's bytes. Otherwise a consumer at its limit would fetch every batch with a request of its own.
-        var bytes = Math.Min(Burst(rate), balance + (rate * Sample.TotalSeconds));
+        var bytes = Math.Min(GetBurst(rate), balance + (rate * Sample.TotalSeconds));
         return (int)Math.Clamp(bytes, 1, int.MaxValue);
     }
 
@@ -101,7 +101,7 @@ public sealed class ClientQuotas(
         }
 
         var holder = new Holder(QuotaKeys.ConnectionCreationRate, User: null, ClientId: null, address);
-        return BucketOf(holder, rate).TryTake(1, rate, Burst(rate), Now);
+        return GetOrCreateBucket(holder, rate).TryTake(1, rate, GetBurst(rate), Now);
 
         bool TryGetRate(QuotaPart ip, out double rate)
         {
@@ -114,7 +114,7 @@ public sealed class ClientQuotas(
     private long Now => time.GetElapsedTime(_startedAt).Ticks;
 
     /// <returns>A holder without a key if no quota applies to the client.</returns>
-    private (Holder Holder, double Rate) Find(string key, Principal principal, string clientId)
+    private (Holder Holder, double Rate) FindQuota(string key, Principal principal, string clientId)
     {
         var currentQuotas = quotas();
         if (currentQuotas.IsEmpty)
@@ -170,7 +170,7 @@ public sealed class ClientQuotas(
         }
     }
 
-    private TokenBucket BucketOf(Holder holder, double rate)
+    private TokenBucket GetOrCreateBucket(Holder holder, double rate)
     {
         if (_buckets.TryGetValue(holder, out var existing))
         {
@@ -179,37 +179,37 @@ public sealed class ClientQuotas(
 
         var now = Now;
         var sweptAt = Interlocked.Read(ref _sweptAt);
-        var isSweepDue = Volatile.Read(ref _count) >= FewBuckets && now - sweptAt > window.Ticks;
+        var isSweepDue = Volatile.Read(ref _bucketCount) >= MinBucketsToSweep && now - sweptAt > window.Ticks;
         if (isSweepDue && Interlocked.CompareExchange(ref _sweptAt, now, sweptAt) == sweptAt)
         {
-            Sweep(now);
+            RemoveIdleBuckets(now);
         }
 
-        var key = Volatile.Read(ref _count) < MaxBuckets ? holder : holder with { ClientId = null, Ip = null };
+        var key = Volatile.Read(ref _bucketCount) < MaxBuckets ? holder : holder with { ClientId = null, Ip = null };
         // These two kinds of usage are never refused, so clients that reconnect instead of pausing could run up any debt.
         var forgetsDebt = holder.Key is QuotaKeys.ProducerByteRate or QuotaKeys.RequestPercentage;
-        var bucket = new TokenBucket(now, Burst(rate), forgetsDebt ? window : null);
+        var bucket = new TokenBucket(now, GetBurst(rate), forgetsDebt ? window : null);
         var storedBucket = _buckets.GetOrAdd(key, bucket);
         if (ReferenceEquals(storedBucket, bucket))
         {
-            Interlocked.Increment(ref _count);
+            Interlocked.Increment(ref _bucketCount);
         }
 
         return storedBucket;
     }
 
     /// <summary>Removes buckets that have been idle so long that they equal a new one.</summary>
-    private void Sweep(long now)
+    private void RemoveIdleBuckets(long now)
     {
         foreach (var (holder, bucket) in _buckets)
         {
             // An empty bucket refills in one window.
             if (bucket.IsIdleSince(now - window.Ticks) && _buckets.TryRemove(holder, out _))
             {
-                Interlocked.Decrement(ref _count);
+                Interlocked.Decrement(ref _bucketCount);
             }
         }
     }
 
-    private double Burst(double rate) => rate * window.TotalSeconds;
+    private double GetBurst(double rate) => rate * window.TotalSeconds;
 }

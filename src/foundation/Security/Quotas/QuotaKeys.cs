@@ -24,7 +24,7 @@ public static class QuotaKeys
     private const double IntegerTolerance = 1e-6;
 
     /// <summary>Whether the quota takes whole numbers only.</summary>
-    private static bool IsWhole(string key) => key is ProducerByteRate or ConsumerByteRate or ConnectionCreationRate;
+    private static bool IsIntegerQuota(string key) => key is ProducerByteRate or ConsumerByteRate or ConnectionCreationRate;
 
     public static IReadOnlyList<string> Of(QuotaEntity entity) =>
         entity.Ip is null ? [ProducerByteRate, ConsumerByteRate, RequestPercentage, ControllerMutationRate] : [ConnectionCreationRate];
@@ -47,7 +47,7 @@ public static class QuotaKeys
             return $"{value.ToString(CultureInfo.InvariantCulture)} is no value for {key}: it takes a number from 0.";
         }
 
-        if (IsWhole(key) && Math.Abs(value - Math.Round(value)) > IntegerTolerance)
+        if (IsIntegerQuota(key) && Math.Abs(value - Math.Round(value)) > IntegerTolerance)
         {
             return $"{key} takes whole numbers only.";
         }

@@ -6,7 +6,7 @@ namespace Milena.Security.Quotas;
 internal sealed class TokenBucket(long now, double content, TimeSpan? debtPeriod)
 {
     private readonly Lock _gate = new();
-    private double _content = content;
+    private double _tokens = content;
     private long _filledAt = now;
     private long _paidOffAt = now;
     private double _takenInPeriod;
@@ -18,9 +18,9 @@ internal sealed class TokenBucket(long now, double content, TimeSpan? debtPeriod
     {
         lock (_gate)
         {
-            Fill(rate, burst, now);
+            Refill(rate, burst, now);
             Withdraw(amount, rate);
-            return Debt(rate);
+            return GetTimeToRepayDebt(rate);
         }
     }
 
@@ -30,10 +30,10 @@ internal sealed class TokenBucket(long now, double content, TimeSpan? debtPeriod
     {
         lock (_gate)
         {
-            Fill(rate, burst, now);
-            if (_content < 0)
+            Refill(rate, burst, now);
+            if (_tokens < 0)
             {
-                return Debt(rate);
+                return GetTimeToRepayDebt(rate);
             }
 
             Withdraw(amount, rate);
@@ -46,8 +46,8 @@ internal sealed class TokenBucket(long now, double content, TimeSpan? debtPeriod
     {
         lock (_gate)
         {
-            Fill(rate, burst, now);
-            return _content;
+            Refill(rate, burst, now);
+            return _tokens;
         }
     }
 
@@ -62,16 +62,16 @@ internal sealed class TokenBucket(long now, double content, TimeSpan? debtPeriod
 
     private void Withdraw(double amount, double rate)
     {
-        _content -= amount;
+        _tokens -= amount;
         _takenInPeriod += amount;
-        _paidOffAt = _filledAt + Debt(rate).Ticks;
+        _paidOffAt = _filledAt + GetTimeToRepayDebt(rate).Ticks;
     }
 
-    private void Fill(double rate, double burst, long now)
+    private void Refill(double rate, double burst, long now)
     {
         // Another thread may have read the clock later, and taken the lock earlier.
         now = Math.Max(now, _filledAt);
-        _content = Math.Min(burst, _content + ((now - _filledAt) * rate / TimeSpan.TicksPerSecond));
+        _tokens = Math.Min(burst, _tokens + ((now - _filledAt) * rate / TimeSpan.TicksPerSecond));
         if (debtPeriod is { } period)
         {
             ForgetOldDebt(periodsPassed: (now / period.Ticks) - (_filledAt / period.Ticks));
@@ -85,19 +85,19 @@ internal sealed class TokenBucket(long now, double content, TimeSpan? debtPeriod
         if (periodsPassed > 0)
         {
             var maxDebt = periodsPassed == 1 ? _takenInPeriod : 0;
-            _content = Math.Max(_content, -maxDebt);
+            _tokens = Math.Max(_tokens, -maxDebt);
             _takenInPeriod = 0;
         }
     }
 
-    private TimeSpan Debt(double rate)
+    private TimeSpan GetTimeToRepayDebt(double rate)
     {
-        if (_content >= 0)
+        if (_tokens >= 0)
         {
             return TimeSpan.Zero;
         }
 
-        var seconds = -_content / Math.Max(rate, double.Epsilon);
+        var seconds = -_tokens / Math.Max(rate, double.Epsilon);
         return TimeSpan.FromSeconds(Math.Min(seconds, TimeSpan.FromDays(1).TotalSeconds));
     }
 }

@@ -38,7 +38,7 @@ public sealed record AccessPolicy(IReadOnlyList<string> SuperUsers, bool AllowWi
         var decidingRules = rules
             .Where(rule => Applies(rule, client, operation, resource) && rule.Permission == permission)
             .ToList();
-        var isSuperUser = new RuleAuthorizer(() => keyedRules, SuperUsers, AllowWithoutRule, Directory).IsSuper(client.Principal);
+        var isSuperUser = new RuleAuthorizer(() => keyedRules, SuperUsers, AllowWithoutRule, Directory).IsSuperUser(client.Principal);
         if (isAllowed && isSuperUser)
         {
             return new(IsAllowed: true, AccessReason.SuperUser, []);

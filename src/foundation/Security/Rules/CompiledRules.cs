@@ -14,13 +14,13 @@ internal sealed class CompiledRules
 {
     private readonly Dictionary<Principal, NamedRules?[]> _byPrincipal;
     private readonly Dictionary<string, NamedRules?[]> _byGroup;
-    private readonly NamedRules?[] _denialsOfGroups;
+    private readonly NamedRules?[] _groupDenyRules;
     private readonly IUserGroups? _directory;
-    private readonly NamedRules?[] _ofEveryone;
-    private readonly NamedRules?[] _ofAll = new NamedRules?[Types];
+    private readonly NamedRules?[] _wildcardUserRules;
+    private readonly NamedRules?[] _allRules = new NamedRules?[ResourceTypeCount];
 
     /// <summary>One more than the highest number of a resource type.</summary>
-    private const int Types = (int)ResourceType.User + 1;
+    private const int ResourceTypeCount = (int)ResourceType.User + 1;
 
     /// <param name="directory">Null where only tokens name groups.</param>
     public CompiledRules(IEnumerable<AccessRule> rules, IUserGroups? directory)
@@ -29,21 +29,21 @@ internal sealed class CompiledRules
             .Where(entry => Enum.IsDefined(entry.Rule.ResourceType))
             .ToList();
         _byPrincipal = parsed.GroupBy(entry => entry.Principal)
-            .ToDictionary(group => group.Key, group => ByType(group.Select(entry => entry.Rule)), Principal.ByName);
+            .ToDictionary(group => group.Key, group => IndexByResourceType(group.Select(entry => entry.Rule)), Principal.ByName);
         _byGroup = _byPrincipal.Where(pair => pair.Key.Type == Principal.GroupType).ToDictionary(pair => pair.Key.Name, pair => pair.Value);
-        _denialsOfGroups = ByType(
+        _groupDenyRules = IndexByResourceType(
             parsed.Where(entry => entry is { Principal.Type: Principal.GroupType, Rule.Permission: RulePermission.Deny })
                 .Select(entry => entry.Rule));
         _directory = directory;
-        _ofEveryone = _byPrincipal.GetValueOrDefault(Principal.Parse(AccessRule.Everyone)) ?? new NamedRules?[Types];
-        _ofAll = ByType(parsed.Select(entry => entry.Rule));
+        _wildcardUserRules = _byPrincipal.GetValueOrDefault(Principal.Parse(AccessRule.Everyone)) ?? new NamedRules?[ResourceTypeCount];
+        _allRules = IndexByResourceType(parsed.Select(entry => entry.Rule));
     }
 
     public AclDecision Decide(Principal principal, string host, Operation operation, Resource resource)
     {
         var type = (int)resource.Type;
         var permissions = default(Permissions);
-        _ofEveryone[type]?.Collect(resource.Name, host, ref permissions);
+        _wildcardUserRules[type]?.Collect(resource.Name, host, ref permissions);
         if (_byPrincipal.TryGetValue(principal, out var principalRules))
         {
             principalRules[type]?.Collect(resource.Name, host, ref permissions);
@@ -51,30 +51,30 @@ internal sealed class CompiledRules
 
         if (_byGroup.Count > 0 && principal.Type == Principal.UserType)
         {
-            Collect(principal.Groups, host, resource, ref permissions);
-            if (ListedGroupsOf(principal) is { } directoryGroups)
+            CollectGroupPermissions(principal.Groups, host, resource, ref permissions);
+            if (FindDirectoryGroups(principal) is { } directoryGroups)
             {
-                Collect(directoryGroups, host, resource, ref permissions);
+                CollectGroupPermissions(directoryGroups, host, resource, ref permissions);
             }
             else
             {
                 // While the user's groups are unknown, every rule that denies a group applies.
-                _denialsOfGroups[type]?.Collect(resource.Name, host, ref permissions);
+                _groupDenyRules[type]?.Collect(resource.Name, host, ref permissions);
             }
         }
 
-        return permissions.Judge(operation);
+        return permissions.Decide(operation);
     }
 
     /// <summary>Whether any rule matches the resource, for any principal and operation.</summary>
-    public bool HasRuleFor(Resource resource) => _ofAll[(int)resource.Type]?.HasAny(resource.Name) == true;
+    public bool HasRuleFor(Resource resource) => _allRules[(int)resource.Type]?.HasAny(resource.Name) == true;
 
     /// <summary>Whether a name exists, or could, for which the operation is allowed.</summary>
     public bool IsAllowedSomewhere(Principal principal, string host, Operation operation, ResourceType type)
     {
-        var groups = principal.Groups.Concat(ListedGroupsOf(principal) ?? []).Append(AccessRule.Any);
+        var groups = principal.Groups.Concat(FindDirectoryGroups(principal) ?? []).Append(AccessRule.Any);
         var ruleSets = groups.Select(_byGroup.GetValueOrDefault)
-            .Prepend(_ofEveryone)
+            .Prepend(_wildcardUserRules)
             .Prepend(_byPrincipal.GetValueOrDefault(principal));
         var names = ruleSets.SelectMany(rules => rules?[(int)type]?.Examples ?? []);
 
@@ -82,9 +82,9 @@ internal sealed class CompiledRules
         return names.Any(name => Decide(principal, host, operation, new Resource(type, name)) == AclDecision.Allowed);
     }
 
-    private IReadOnlyList<string>? ListedGroupsOf(Principal principal) => _directory is null ? Array.Empty<string>() : _directory.Of(principal.Name);
+    private IReadOnlyList<string>? FindDirectoryGroups(Principal principal) => _directory is null ? Array.Empty<string>() : _directory.Of(principal.Name);
 
-    private void Collect(IReadOnlyList<string> groups, string host, Resource resource, ref Permissions permissions)
+    private void CollectGroupPermissions(IReadOnlyList<string> groups, string host, Resource resource, ref Permissions permissions)
     {
         if (groups.Count > 0)
         {
@@ -97,9 +97,9 @@ internal sealed class CompiledRules
         }
     }
 
-    private static NamedRules?[] ByType(IEnumerable<AccessRule> rules)
+    private static NamedRules?[] IndexByResourceType(IEnumerable<AccessRule> rules)
     {
-        var byType = new NamedRules?[Types];
+        var byType = new NamedRules?[ResourceTypeCount];
         foreach (var group in rules.GroupBy(rule => rule.ResourceType))
         {
             byType[(int)group.Key] = new NamedRules(group);
@@ -140,7 +140,7 @@ internal struct Permissions
         _allowed |= operations | impliedOperations;
     }
 
-    public readonly AclDecision Judge(Operation operation)
+    public readonly AclDecision Decide(Operation operation)
     {
         var bit = 1u << (int)operation;
         if ((_denied & bit) != 0)

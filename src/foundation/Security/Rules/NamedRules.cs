@@ -13,7 +13,7 @@ internal sealed class NamedRules
     private readonly string[] _prefixes;
 
     /// <summary>For each prefix, the index of the longest other prefix that it starts with, or -1.</summary>
-    private readonly int[] _shorter;
+    private readonly int[] _parentIndexes;
     private readonly HostRules[] _byPrefix;
 
     public NamedRules(IEnumerable<AccessRule> rules)
@@ -25,17 +25,17 @@ internal sealed class NamedRules
         var prefixes = byIsPrefixed[true].GroupBy(rule => rule.ResourceName).OrderBy(group => group.Key, StringComparer.Ordinal).ToList();
         _prefixes = [.. prefixes.Select(group => group.Key)];
         _byPrefix = [.. prefixes.Select(group => new HostRules(group))];
-        _shorter = new int[_prefixes.Length];
+        _parentIndexes = new int[_prefixes.Length];
         for (var i = 0; i < _prefixes.Length; i++)
         {
-            _shorter[i] = FirstFitting(i - 1, _prefixes[i]);
+            _parentIndexes[i] = FindMatchingAncestor(i - 1, _prefixes[i]);
         }
     }
 
     /// <summary>One example name for each literal or prefix rule: the literal name, or the prefix extended to a name that is in no rule.</summary>
     public IEnumerable<string> Examples => _byName.Keys.Concat(_prefixes.Select(prefix => prefix + Unnamed));
 
-    public bool HasAny(string name) => _forAllNames is not null || _byName.ContainsKey(name) || LongestPrefix(name) >= 0;
+    public bool HasAny(string name) => _forAllNames is not null || _byName.ContainsKey(name) || FindLongestPrefix(name) >= 0;
 
     /// <summary>Adds the permissions of all rules that match the name and the host.</summary>
     public void Collect(string name, string host, ref Permissions permissions)
@@ -46,7 +46,7 @@ internal sealed class NamedRules
             exact.Collect(host, ref permissions);
         }
 
-        for (var i = LongestPrefix(name); i >= 0; i = _shorter[i])
+        for (var i = FindLongestPrefix(name); i >= 0; i = _parentIndexes[i])
         {
             _byPrefix[i].Collect(host, ref permissions);
         }
@@ -56,7 +56,7 @@ internal sealed class NamedRules
     /// The index of the name's longest prefix, or -1. A name's prefixes sort before it, and every entry between the longest prefix and the name
     /// starts with that prefix. So the entry before the name is the longest prefix, or leads to it through its own shorter prefixes.
     /// </summary>
-    private int LongestPrefix(string name)
+    private int FindLongestPrefix(string name)
     {
         var low = 0;
         var high = _prefixes.Length;
@@ -73,15 +73,15 @@ internal sealed class NamedRules
             }
         }
 
-        return FirstFitting(low - 1, name);
+        return FindMatchingAncestor(low - 1, name);
     }
 
-    private int FirstFitting(int startIndex, string name)
+    private int FindMatchingAncestor(int startIndex, string name)
     {
         var i = startIndex;
         while (i >= 0 && !name.StartsWith(_prefixes[i], StringComparison.Ordinal))
         {
-            i = _shorter[i];
+            i = _parentIndexes[i];
         }
 
         return i;
@@ -91,7 +91,7 @@ internal sealed class NamedRules
 /// <summary>What the rules for one name say, by the client's address.</summary>
 internal sealed class HostRules
 {
-    private readonly Permissions _forAll;
+    private readonly Permissions _forAllHosts;
     private readonly Dictionary<string, Permissions>? _byHost;
 
     public HostRules(IEnumerable<AccessRule> rules)
@@ -100,7 +100,7 @@ internal sealed class HostRules
         {
             if (rule.Host == AccessRule.Any)
             {
-                _forAll.Add(rule);
+                _forAllHosts.Add(rule);
                 continue;
             }
 
@@ -111,7 +111,7 @@ internal sealed class HostRules
 
     public void Collect(string host, ref Permissions permissions)
     {
-        permissions.Add(_forAll);
+        permissions.Add(_forAllHosts);
         if (_byHost is not null && _byHost.TryGetValue(host, out var hostPermissions))
         {
             permissions.Add(hostPermissions);

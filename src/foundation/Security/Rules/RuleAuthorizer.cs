@@ -20,24 +20,24 @@ public sealed class RuleAuthorizer(
         superUsers.Select(Principal.Parse).Where(principal => principal.Type == Principal.GroupType).Select(principal => principal.Name)
             .ToFrozenSet();
 
-    private readonly Lock _compiling = new();
+    private readonly Lock _compileLock = new();
     private volatile Compilation? _compilation;
 
     private sealed record Compilation(object Source, CompiledRules Rules);
 
     public bool IsAllowed(Principal principal, string host, Operation operation, Resource resource) =>
-        Current.Decide(principal, host, operation, resource) switch
+        CurrentRules.Decide(principal, host, operation, resource) switch
         {
             AclDecision.Allowed => true,
-            AclDecision.NoRule when allowWithoutRule && !Current.HasRuleFor(resource) => true,
-            _ => IsSuper(principal),
+            AclDecision.NoRule when allowWithoutRule && !CurrentRules.HasRuleFor(resource) => true,
+            _ => IsSuperUser(principal),
         };
 
     /// <remarks>Also checks a name that is in no rule: a client that is allowed on resources without a rule is allowed on some resource.</remarks>
     public bool IsAllowedOnAny(Principal principal, string host, Operation operation, ResourceType type) =>
-        IsAllowed(principal, host, operation, new Resource(type, NamedRules.Unnamed)) || Current.IsAllowedSomewhere(principal, host, operation, type);
+        IsAllowed(principal, host, operation, new Resource(type, NamedRules.Unnamed)) || CurrentRules.IsAllowedSomewhere(principal, host, operation, type);
 
-    internal bool IsSuper(Principal principal)
+    internal bool IsSuperUser(Principal principal)
     {
         if (_superUsers.Contains(principal))
         {
@@ -70,7 +70,7 @@ public sealed class RuleAuthorizer(
         return false;
     }
 
-    private CompiledRules Current
+    private CompiledRules CurrentRules
     {
         get
         {
@@ -80,13 +80,13 @@ public sealed class RuleAuthorizer(
                 return compilation.Rules;
             }
 
-            return Compile();
+            return CompileIfChanged();
         }
     }
 
-    private CompiledRules Compile()
+    private CompiledRules CompileIfChanged()
     {
-        lock (_compiling)
+        lock (_compileLock)
         {
             var source = rules();
             if (_compilation is not { } compilation || !ReferenceEquals(compilation.Source, source))

@@ -43,9 +43,9 @@ public sealed record RuleFilter(
         && (Principal is null || Principal == rule.Principal)
         && (Host is null || Host == rule.Host)
         && (Pattern is Any or InForce || Pattern == (sbyte)rule.Pattern)
-        && (ResourceName is null || TakesName(rule));
+        && (ResourceName is null || MatchesName(rule));
 
-    private bool TakesName(AccessRule rule)
+    private bool MatchesName(AccessRule rule)
     {
         if (rule.ResourceName == ResourceName)
         {

@@ -11,7 +11,7 @@ public sealed class JsonWebKey
     private const int MinRsaBits = 2048;
 
     private readonly RSA? _rsa;
-    private readonly ECDsa? _curve;
+    private readonly ECDsa? _ecdsa;
     private readonly string? _algorithm;
 
     private JsonWebKey(string? id, string? algorithm, RSA? rsa, ECDsa? curve)
@@ -19,12 +19,12 @@ public sealed class JsonWebKey
         Id = id;
         _algorithm = algorithm;
         _rsa = rsa;
-        _curve = curve;
+        _ecdsa = curve;
     }
 
     public string? Id { get; }
 
-    public static bool Knows(string algorithm) => HashOf(algorithm) is not null;
+    public static bool Knows(string algorithm) => FindHashAlgorithm(algorithm) is not null;
 
     /// <summary>The keys for signatures in a set; those of kinds that are not known are left out.</summary>
     /// <exception cref="FormatException">The text is no set of keys.</exception>
@@ -38,7 +38,7 @@ public sealed class JsonWebKey
                 throw new FormatException("The set of keys has no list 'keys'.");
             }
 
-            return [.. keys.EnumerateArray().Where(key => key.ValueKind == JsonValueKind.Object).Select(TryRead).OfType<JsonWebKey>()];
+            return [.. keys.EnumerateArray().Where(key => key.ValueKind == JsonValueKind.Object).Select(ReadKey).OfType<JsonWebKey>()];
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
@@ -49,7 +49,7 @@ public sealed class JsonWebKey
     public bool Verifies(string algorithm, string signed, byte[] signature)
     {
         var isForOtherAlgorithm = _algorithm is not null && _algorithm != algorithm;
-        if (HashOf(algorithm) is not { } hash || isForOtherAlgorithm)
+        if (FindHashAlgorithm(algorithm) is not { } hash || isForOtherAlgorithm)
         {
             return false;
         }
@@ -60,11 +60,11 @@ public sealed class JsonWebKey
         {
             "RS" => _rsa?.VerifyData(data, signature, hash, RSASignaturePadding.Pkcs1) == true,
             "PS" => _rsa?.VerifyData(data, signature, hash, RSASignaturePadding.Pss) == true,
-            _ => _curve is not null && _curve.KeySize == CurveBits(hash) && _curve.VerifyData(data, signature, hash),
+            _ => _ecdsa is not null && _ecdsa.KeySize == GetCurveBits(hash) && _ecdsa.VerifyData(data, signature, hash),
         };
     }
 
-    private static HashAlgorithmName? HashOf(string algorithm) => algorithm switch
+    private static HashAlgorithmName? FindHashAlgorithm(string algorithm) => algorithm switch
     {
         "RS256" or "PS256" or "ES256" => HashAlgorithmName.SHA256,
         "RS384" or "PS384" or "ES384" => HashAlgorithmName.SHA384,
@@ -72,23 +72,23 @@ public sealed class JsonWebKey
         _ => null,
     };
 
-    private static int CurveBits(HashAlgorithmName hash) => hash.Name switch
+    private static int GetCurveBits(HashAlgorithmName hash) => hash.Name switch
     {
         nameof(HashAlgorithmName.SHA256) => 256,
         nameof(HashAlgorithmName.SHA384) => 384,
         _ => 521,
     };
 
-    private static JsonWebKey? TryRead(JsonElement key)
+    private static JsonWebKey? ReadKey(JsonElement key)
     {
-        if (Text(key, "use") is not (null or "sig"))
+        if (ReadString(key, "use") is not (null or "sig"))
         {
             return null;
         }
 
         try
         {
-            return Text(key, "kty") switch
+            return ReadString(key, "kty") switch
             {
                 "RSA" => ReadRsaKey(key),
                 "EC" => ReadEllipticCurveKey(key),
@@ -104,7 +104,7 @@ public sealed class JsonWebKey
 
     private static JsonWebKey? ReadRsaKey(JsonElement key)
     {
-        if (Bytes(key, "n") is not { } modulus || Bytes(key, "e") is not { } exponent)
+        if (ReadBase64Url(key, "n") is not { } modulus || ReadBase64Url(key, "e") is not { } exponent)
         {
             return null;
         }
@@ -115,23 +115,23 @@ public sealed class JsonWebKey
             return null;
         }
 
-        return new JsonWebKey(Text(key, "kid"), Text(key, "alg"), rsa, curve: null);
+        return new JsonWebKey(ReadString(key, "kid"), ReadString(key, "alg"), rsa, curve: null);
     }
 
     private static JsonWebKey? ReadEllipticCurveKey(JsonElement key)
     {
-        if (Bytes(key, "x") is not { } x
-            || Bytes(key, "y") is not { } y
-            || CurveOf(Text(key, "crv")) is not { } curve)
+        if (ReadBase64Url(key, "x") is not { } x
+            || ReadBase64Url(key, "y") is not { } y
+            || FindCurve(ReadString(key, "crv")) is not { } curve)
         {
             return null;
         }
 
         var parameters = new ECParameters { Curve = curve, Q = new ECPoint { X = x, Y = y } };
-        return new JsonWebKey(Text(key, "kid"), Text(key, "alg"), rsa: null, ECDsa.Create(parameters));
+        return new JsonWebKey(ReadString(key, "kid"), ReadString(key, "alg"), rsa: null, ECDsa.Create(parameters));
     }
 
-    private static ECCurve? CurveOf(string? name) => name switch
+    private static ECCurve? FindCurve(string? name) => name switch
     {
         "P-256" => ECCurve.NamedCurves.nistP256,
         "P-384" => ECCurve.NamedCurves.nistP384,
@@ -139,9 +139,9 @@ public sealed class JsonWebKey
         _ => null,
     };
 
-    private static string? Text(JsonElement key, string name) =>
+    private static string? ReadString(JsonElement key, string name) =>
         key.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 
-    private static byte[]? Bytes(JsonElement key, string name) =>
-        Text(key, name) is { Length: > 0 } text && JsonWebToken.TryDecode(text, out var bytes) ? bytes : null;
+    private static byte[]? ReadBase64Url(JsonElement key, string name) =>
+        ReadString(key, name) is { Length: > 0 } text && JsonWebToken.TryDecode(text, out var bytes) ? bytes : null;
 }

@@ -15,21 +15,21 @@ public sealed class JsonWebKeys(
 
     private readonly Lock _gate = new();
     private volatile IReadOnlyList<JsonWebKey> _keys = [];
-    private Task<bool> _reading = Task.FromResult(true);
+    private Task<bool> _reloadTask = Task.FromResult(true);
     private long? _readAt;
 
     /// <param name="id">The token's key id; null if it has none, so that every key is a candidate.</param>
     /// <returns>The keys that may have signed a token, or why there are none.</returns>
     public async ValueTask<(IReadOnlyList<JsonWebKey> Keys, string? Wrong)> FindAsync(string? id, CancellationToken cancellation)
     {
-        var cachedKeys = Matching(id);
+        var cachedKeys = FindCandidateKeys(id);
         var age = Age;
         if (cachedKeys.Count > 0 && age < refresh)
         {
             return (cachedKeys, null);
         }
 
-        var reload = ReadAgain(age);
+        var reload = ReloadIfDueAsync(age);
         if (cachedKeys.Count > 0)
         {
             // The old keys are good enough until the new ones are there.
@@ -46,7 +46,7 @@ public sealed class JsonWebKeys(
             isReloaded = false;
         }
 
-        var keys = Matching(id);
+        var keys = FindCandidateKeys(id);
         if (keys.Count > 0)
         {
             return (keys, null);
@@ -71,24 +71,24 @@ public sealed class JsonWebKeys(
         }
     }
 
-    private List<JsonWebKey> Matching(string? id) => [.. _keys.Where(key => id is null || key.Id is null || key.Id == id)];
+    private List<JsonWebKey> FindCandidateKeys(string? id) => [.. _keys.Where(key => id is null || key.Id is null || key.Id == id)];
 
     /// <returns>Completes with whether the keys could be read.</returns>
-    private Task<bool> ReadAgain(TimeSpan age)
+    private Task<bool> ReloadIfDueAsync(TimeSpan age)
     {
         lock (_gate)
         {
-            if (_reading.IsCompleted && age >= pause)
+            if (_reloadTask.IsCompleted && age >= pause)
             {
                 _readAt = time.GetTimestamp();
-                _reading = ReadAsync();
+                _reloadTask = TryLoadKeysAsync();
             }
 
-            return _reading;
+            return _reloadTask;
         }
     }
 
-    private async Task<bool> ReadAsync()
+    private async Task<bool> TryLoadKeysAsync()
     {
         try
         {

@@ -11,9 +11,9 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
 {
     private const int MaxDepth = 16;
 
-    public string? Algorithm => TextOf(Header, "alg");
+    public string? Algorithm => ReadString(Header, "alg");
 
-    public string? KeyId => TextOf(Header, "kid");
+    public string? KeyId => ReadString(Header, "kid");
 
     public static bool TryParse(string text, [NotNullWhen(true)] out JsonWebToken? token)
     {
@@ -23,8 +23,8 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
             return false;
         }
 
-        if (!TryObject(header, out var headerObject)
-            || !TryObject(claims, out var claimsObject)
+        if (!TryDecodeObject(header, out var headerObject)
+            || !TryDecodeObject(claims, out var claimsObject)
             || !TryDecode(signature, out var signatureBytes))
         {
             return false;
@@ -35,10 +35,10 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
     }
 
     /// <returns>Null if the claim is missing or is not a string.</returns>
-    public string? Text(string claim) => TextOf(Claims, claim);
+    public string? GetString(string claim) => ReadString(Claims, claim);
 
     /// <summary>The members of a claim that is a string, a list, or a space-separated string such as <c>scope</c>.</summary>
-    public IReadOnlyList<string> List(string claim, bool splits)
+    public IReadOnlyList<string> GetList(string claim, bool splits)
     {
         if (!Claims.TryGetProperty(claim, out var value))
         {
@@ -61,7 +61,7 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
 
     /// <summary>The texts of a claim that is a text or a list of texts. Dots lead into objects, unless a claim has the whole name.</summary>
     /// <returns>Empty if the claim is missing. Null if it has another form, or the token only says where to fetch it (<c>_claim_names</c>).</returns>
-    public IReadOnlyList<string>? Names(string claim)
+    public IReadOnlyList<string>? GetNames(string claim)
     {
         if (!Claims.TryGetProperty(claim, out var value))
         {
@@ -88,7 +88,7 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
 
     /// <summary>Reads a time claim: seconds since 1970, with or without a fraction.</summary>
     /// <returns>False if the claim is present but is not a valid time.</returns>
-    public bool TryTime(string claim, out DateTimeOffset? time)
+    public bool TryGetTime(string claim, out DateTimeOffset? time)
     {
         time = null;
         if (!Claims.TryGetProperty(claim, out var value))
@@ -106,10 +106,10 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
         return true;
     }
 
-    private static string? TextOf(JsonElement json, string name) =>
+    private static string? ReadString(JsonElement json, string name) =>
         json.TryGetProperty(name, out var value) && value.ValueKind == JsonValueKind.String ? value.GetString() : null;
 
-    private static bool TryObject(string part, out JsonElement json)
+    private static bool TryDecodeObject(string part, out JsonElement json)
     {
         json = default;
         if (!TryDecode(part, out var bytes))
@@ -152,6 +152,6 @@ internal sealed record JsonWebToken(JsonElement Header, JsonElement Claims, stri
     }
 
     /// <summary>Builds the text of a token without a signature, as development uses it.</summary>
-    internal static string Unsigned(string claims) =>
+    internal static string CreateUnsigned(string claims) =>
         $"{Base64Url.EncodeToString("""{"alg":"none"}"""u8)}.{Base64Url.EncodeToString(Encoding.UTF8.GetBytes(claims))}.";
 }

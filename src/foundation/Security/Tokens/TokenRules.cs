@@ -26,7 +26,7 @@ public sealed record TokenRules
 
     internal TokenValidation Validate(JsonWebToken token, DateTimeOffset now)
     {
-        if (!token.TryTime("exp", out var expires) || !token.TryTime("nbf", out var notBefore) || !token.TryTime("iat", out _) || expires is null)
+        if (!token.TryGetTime("exp", out var expires) || !token.TryGetTime("nbf", out var notBefore) || !token.TryGetTime("iat", out _) || expires is null)
         {
             return TokenValidation.Reject("the token has no time at which it expires (exp), or one of its times is no number");
         }
@@ -42,29 +42,29 @@ public sealed record TokenRules
             return TokenValidation.Reject($"the token is valid from {notBefore:u}, and the broker's clock has {now:u}");
         }
 
-        if (Issuer is not null && token.Text("iss") != Issuer)
+        if (Issuer is not null && token.GetString("iss") != Issuer)
         {
             return TokenValidation.Reject("the token is from another issuer (iss)");
         }
 
-        if (Audiences.Count > 0 && !token.List("aud", splits: false).Intersect(Audiences).Any())
+        if (Audiences.Count > 0 && !token.GetList("aud", splits: false).Intersect(Audiences).Any())
         {
             return TokenValidation.Reject("the token is for another audience (aud)");
         }
 
-        if (Scopes.Except(token.List(ScopeClaim, splits: true)).FirstOrDefault() is { } missing)
+        if (Scopes.Except(token.GetList(ScopeClaim, splits: true)).FirstOrDefault() is { } missing)
         {
             return TokenValidation.Reject($"the token lacks the scope '{missing}' ({ScopeClaim})");
         }
 
         // A token that passed without its groups would escape the rules that deny them.
-        var groups = GroupsClaim is null ? [] : token.Names(GroupsClaim);
+        var groups = GroupsClaim is null ? [] : token.GetNames(GroupsClaim);
         if (groups is null)
         {
             return TokenValidation.Reject($"the token does not list its groups as texts ({GroupsClaim})");
         }
 
-        if (token.Text(SubjectClaim) is not { Length: > 0 } user)
+        if (token.GetString(SubjectClaim) is not { Length: > 0 } user)
         {
             return TokenValidation.Reject($"the token names no user ({SubjectClaim})");
         }

@@ -11,7 +11,7 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     private static readonly Redactor Redactor = new("(hidden)");
 
     /// <summary>Among a client's settings, unlike a connector's, every key and header is a secret.</summary>
-    private static readonly string[] SecretEnds = ["key", "key.pem"];
+    private static readonly string[] SecretSuffixes = ["key", "key.pem"];
 
     private readonly Lazy<NamePatterns> _topics;
     private readonly Lazy<List<(string Text, Lazy<NamePatterns> Pattern)>> _topicParts;
@@ -25,13 +25,13 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     public MirrorSettings(IReadOnlyDictionary<string, string> all)
     {
         All = all.ToImmutableSortedDictionary(StringComparer.Ordinal);
-        _topics = new(() => PatternOf("topics"));
-        _excludedTopics = new(() => PatternOf("topics.exclude"));
-        _topicParts = new(() => [.. PartsOf("topics").Select(part => (part, new Lazy<NamePatterns>(() => new([part]))))]);
-        _groups = new(() => PatternOf("groups"));
-        _excludedGroups = new(() => PatternOf("groups.exclude"));
-        _readerGroups = new(() => PatternOf("groups.readers"));
-        _writerGroups = new(() => PatternOf("groups.writers"));
+        _topics = new(() => CompilePatterns("topics"));
+        _excludedTopics = new(() => CompilePatterns("topics.exclude"));
+        _topicParts = new(() => [.. SplitPatterns("topics").Select(part => (part, new Lazy<NamePatterns>(() => new([part]))))]);
+        _groups = new(() => CompilePatterns("groups"));
+        _excludedGroups = new(() => CompilePatterns("groups.exclude"));
+        _readerGroups = new(() => CompilePatterns("groups.readers"));
+        _writerGroups = new(() => CompilePatterns("groups.writers"));
     }
 
     /// <summary>All settings by name, with their secrets.</summary>
@@ -45,16 +45,16 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     public SecurityOptions Security => SecurityOptions.From(All.GetValueOrDefault);
 
     /// <summary>The limit for the records of the whole mirror (<c>max.bytes.per.second</c>); null for none.</summary>
-    public long? MaxBytesPerSecond => Number("max.bytes.per.second", long.MaxValue);
+    public long? MaxBytesPerSecond => FindPositiveNumber("max.bytes.per.second", long.MaxValue);
 
     /// <summary>How long nothing must be written to a topic of the source before it is switched (<c>switch.quiet.ms</c>).</summary>
-    public TimeSpan SwitchQuiet => TimeSpan.FromMilliseconds(Number("switch.quiet.ms", 3_600_000) ?? 2000);
+    public TimeSpan SwitchQuiet => TimeSpan.FromMilliseconds(FindPositiveNumber("switch.quiet.ms", 3_600_000) ?? 2000);
 
     /// <summary>Whether any groups are copied.</summary>
     public bool HasGroups => Find("groups") is not null;
 
     /// <summary>How long a consumer waits for its offsets while the source does not respond (<c>groups.wait.ms</c>).</summary>
-    public TimeSpan GroupsWait => TimeSpan.FromMilliseconds(Number("groups.wait.ms", int.MaxValue) ?? 30_000);
+    public TimeSpan GroupsWait => TimeSpan.FromMilliseconds(FindPositiveNumber("groups.wait.ms", int.MaxValue) ?? 30_000);
 
     /// <summary>Whether access rules, quotas and users are copied (<c>access</c>).</summary>
     public bool CopiesAccess => Find("access") == "true";
@@ -73,7 +73,7 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
     {
         var isSecret = Redactor.IsSecretName(name)
             || name.Contains("header", StringComparison.OrdinalIgnoreCase)
-            || Array.Exists(SecretEnds, suffix => name.EndsWith(suffix, StringComparison.OrdinalIgnoreCase));
+            || Array.Exists(SecretSuffixes, suffix => name.EndsWith(suffix, StringComparison.OrdinalIgnoreCase));
         return isSecret ? null : Redactor.Hide(LoginInSetting().Replace(value, "://"));
     }
 
@@ -206,13 +206,13 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
 
     private bool IsListedByExactName(string topic) => _topicParts.Value.Exists(part => part.Text == topic);
 
-    private IEnumerable<string> PartsOf(string name) => Separator().Split(Find(name) ?? "").Select(part => part.Trim()).Where(part => part != "");
+    private IEnumerable<string> SplitPatterns(string name) => Separator().Split(Find(name) ?? "").Select(part => part.Trim()).Where(part => part != "");
 
-    private NamePatterns PatternOf(string name)
+    private NamePatterns CompilePatterns(string name)
     {
         try
         {
-            return new NamePatterns(PartsOf(name));
+            return new NamePatterns(SplitPatterns(name));
         }
         catch (Exception e) when (e is ArgumentException or NotSupportedException)
         {
@@ -220,7 +220,7 @@ public sealed partial class MirrorSettings : IEquatable<MirrorSettings>
         }
     }
 
-    private long? Number(string name, long max)
+    private long? FindPositiveNumber(string name, long max)
     {
         if (Find(name) is not { } text)
         {

@@ -16,20 +16,20 @@ internal sealed partial class NamePatterns
     public NamePatterns(IEnumerable<string> patterns)
     {
         var byIsPlainName = patterns.ToLookup(PlainName().IsMatch);
-        _names = byIsPlainName[true].GroupBy(name => (name.Length, string.Join(',', DotsIn(name))))
-            .ToLookup(shape => shape.Key.Length, shape => (DotsIn(shape.First()), shape.ToHashSet()));
+        _names = byIsPlainName[true].GroupBy(name => (name.Length, string.Join(',', FindDotPositions(name))))
+            .ToLookup(shape => shape.Key.Length, shape => (FindDotPositions(shape.First()), shape.ToHashSet()));
         _expressions = Compile([.. byIsPlainName[false].Select(ToAlternative)]);
     }
 
     public bool IsMatch(string name) =>
-        _names[name.Length].Any(shape => shape.Names.Contains(WithDots(name, shape.Dots))) || _expressions.Exists(regex => regex.IsMatch(name));
+        _names[name.Length].Any(shape => shape.Names.Contains(ReplaceWithDots(name, shape.Dots))) || _expressions.Exists(regex => regex.IsMatch(name));
 
     /// <summary>Parses the pattern alone first, so that a stray parenthesis cannot reach out of its group.</summary>
     private static string ToAlternative(string pattern) => pattern == "*" ? ".*" : $"(?:{new Regex(pattern)})";
 
-    private static int[] DotsIn(string name) => [.. Enumerable.Range(0, name.Length).Where(index => name[index] == '.')];
+    private static int[] FindDotPositions(string name) => [.. Enumerable.Range(0, name.Length).Where(index => name[index] == '.')];
 
-    private static string WithDots(string name, int[] dots)
+    private static string ReplaceWithDots(string name, int[] dots)
     {
         var characters = name.ToCharArray();
         foreach (var index in dots)

@@ -15,7 +15,7 @@ public static class SaslClient
     /// <summary>
     /// The fraction of a session's lifetime after which the client logs in again, so that the broker does not close the connection first.
     /// </summary>
-    private const double Renewal = 0.85;
+    private const double RenewalFraction = 0.85;
 
     /// <summary>The names of the mechanisms that a client can log in with.</summary>
     public static IReadOnlyList<string> Mechanisms { get; } = ["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", Bearer];
@@ -42,16 +42,16 @@ public static class SaslClient
         if (options.Mechanism.StartsWith("SCRAM", StringComparison.Ordinal))
         {
             var scram = new ScramClient(options);
-            var challenge = await SendAsync(scram.First()).ConfigureAwait(false);
-            var serverFinal = await SendAsync(scram.Final(challenge.AuthBytes.Span)).ConfigureAwait(false);
+            var challenge = await SendAsync(scram.CreateFirstMessage()).ConfigureAwait(false);
+            var serverFinal = await SendAsync(scram.CreateFinalMessage(challenge.AuthBytes.Span)).ConfigureAwait(false);
             scram.Verify(serverFinal.AuthBytes.Span);
-            return LifetimeOf(serverFinal);
+            return GetRenewalDelay(serverFinal);
         }
 
         byte[] credentials;
         if (options.Mechanism == Bearer)
         {
-            credentials = await BearerAsync(options, cancellation).ConfigureAwait(false);
+            credentials = await CreateBearerMessageAsync(options, cancellation).ConfigureAwait(false);
         }
         else
         {
@@ -59,7 +59,7 @@ public static class SaslClient
         }
 
         var result = await SendAsync(credentials).ConfigureAwait(false);
-        return LifetimeOf(result);
+        return GetRenewalDelay(result);
 
         async Task<SaslAuthenticateResponse> SendAsync(byte[] message)
         {
@@ -77,10 +77,10 @@ public static class SaslClient
         }
     }
 
-    private static TimeSpan? LifetimeOf(SaslAuthenticateResponse response) =>
-        response.SessionLifetimeMs > 0 ? TimeSpan.FromMilliseconds(response.SessionLifetimeMs * Renewal) : null;
+    private static TimeSpan? GetRenewalDelay(SaslAuthenticateResponse response) =>
+        response.SessionLifetimeMs > 0 ? TimeSpan.FromMilliseconds(response.SessionLifetimeMs * RenewalFraction) : null;
 
-    private static async ValueTask<byte[]> BearerAsync(SaslOptions options, CancellationToken cancellation)
+    private static async ValueTask<byte[]> CreateBearerMessageAsync(SaslOptions options, CancellationToken cancellation)
     {
         var provider = options.Token ?? throw new InvalidOperationException("OAUTHBEARER needs SaslOptions.Token.");
         try

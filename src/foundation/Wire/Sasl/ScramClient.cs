@@ -14,15 +14,15 @@ internal sealed class ScramClient(SaslOptions options)
     private readonly string _nonce = Convert.ToBase64String(RandomNumberGenerator.GetBytes(24));
     private byte[] _serverSignature = [];
 
-    private string Header => options.ActAs.Length == 0 ? "n,," : $"n,a={Escaped(options.ActAs)},";
+    private string Header => options.ActAs.Length == 0 ? "n,," : $"n,a={EscapeName(options.ActAs)},";
 
-    private string FirstBare => $"n={Escaped(options.User)},r={_nonce}{(options.IsDelegationToken ? ",tokenauth=true" : "")}";
+    private string FirstBare => $"n={EscapeName(options.User)},r={_nonce}{(options.IsDelegationToken ? ",tokenauth=true" : "")}";
 
-    public byte[] First() => Encoding.UTF8.GetBytes(Header + FirstBare);
+    public byte[] CreateFirstMessage() => Encoding.UTF8.GetBytes(Header + FirstBare);
 
-    /// <param name="challenge">The broker's response to <see cref="First"/>.</param>
+    /// <param name="challenge">The broker's response to <see cref="CreateFirstMessage"/>.</param>
     /// <exception cref="IOException">The challenge is not valid.</exception>
-    public byte[] Final(ReadOnlySpan<byte> challenge)
+    public byte[] CreateFinalMessage(ReadOnlySpan<byte> challenge)
     {
         var text = Encoding.UTF8.GetString(challenge);
         var salt = new byte[text.Length];
@@ -39,16 +39,16 @@ internal sealed class ScramClient(SaslOptions options)
         var saltedPassword = Rfc2898DeriveBytes.Pbkdf2(Encoding.UTF8.GetBytes(options.Password), salt.AsSpan(0, saltLength), iterations, _hash, length);
         var withoutProof = $"c={Convert.ToBase64String(Encoding.UTF8.GetBytes(Header))},r={nonce}";
         var authMessage = Encoding.UTF8.GetBytes($"{FirstBare},{text},{withoutProof}");
-        var clientKey = Mac(saltedPassword, "Client Key"u8);
+        var clientKey = ComputeHmac(saltedPassword, "Client Key"u8);
         var storedKey = CryptographicOperations.HashData(_hash, clientKey);
-        var proof = Mac(storedKey, authMessage);
+        var proof = ComputeHmac(storedKey, authMessage);
         for (var i = 0; i < proof.Length; i++)
         {
             proof[i] ^= clientKey[i];
         }
 
-        var serverKey = Mac(saltedPassword, "Server Key"u8);
-        _serverSignature = Mac(serverKey, authMessage);
+        var serverKey = ComputeHmac(saltedPassword, "Server Key"u8);
+        _serverSignature = ComputeHmac(serverKey, authMessage);
         return Encoding.UTF8.GetBytes($"{withoutProof},p={Convert.ToBase64String(proof)}");
     }
 
@@ -66,7 +66,7 @@ internal sealed class ScramClient(SaslOptions options)
         }
     }
 
-    private static string Escaped(string name) => name.Replace("=", "=3D", StringComparison.Ordinal).Replace(",", "=2C", StringComparison.Ordinal);
+    private static string EscapeName(string name) => name.Replace("=", "=3D", StringComparison.Ordinal).Replace(",", "=2C", StringComparison.Ordinal);
 
-    private byte[] Mac(byte[] key, ReadOnlySpan<byte> message) => CryptographicOperations.HmacData(_hash, key, message);
+    private byte[] ComputeHmac(byte[] key, ReadOnlySpan<byte> message) => CryptographicOperations.HmacData(_hash, key, message);
 }

@@ -19,8 +19,8 @@ public sealed class CertificateStores
     private readonly TlsOptions _options;
     private readonly TimeProvider _time;
     private readonly Action<string>? _log;
-    private byte[]? _keyFile;
-    private byte[]? _trustFile;
+    private byte[]? _keyStoreBytes;
+    private byte[]? _trustStoreBytes;
     private long _checkedAt;
     private string? _reportedFailure;
     private LoadedCertificates _current;
@@ -33,9 +33,9 @@ public sealed class CertificateStores
         _options = options;
         _time = time;
         _log = tell;
-        _keyFile = ReadFile(options.KeyStoreFile);
-        _trustFile = ReadFile(options.TrustStoreFile);
-        _current = Load();
+        _keyStoreBytes = ReadFile(options.KeyStoreFile);
+        _trustStoreBytes = ReadFile(options.TrustStoreFile);
+        _current = LoadCertificates();
         _checkedAt = time.GetTimestamp();
     }
 
@@ -67,16 +67,16 @@ public sealed class CertificateStores
         {
             var key = ReadFile(_options.KeyStoreFile);
             var trust = ReadFile(_options.TrustStoreFile);
-            if (key.AsSpan().SequenceEqual(_keyFile) && trust.AsSpan().SequenceEqual(_trustFile))
+            if (key.AsSpan().SequenceEqual(_keyStoreBytes) && trust.AsSpan().SequenceEqual(_trustStoreBytes))
             {
                 return;
             }
 
-            _keyFile = key;
-            _trustFile = trust;
-            _current = Load();
+            _keyStoreBytes = key;
+            _trustStoreBytes = trust;
+            _current = LoadCertificates();
             _reportedFailure = null;
-            _log?.Invoke($"{_options.KeyStoreFile ?? _options.TrustStoreFile} has changed: new connections use {Describe(_current)}");
+            _log?.Invoke($"{_options.KeyStoreFile ?? _options.TrustStoreFile} has changed: new connections use {DescribeIdentity(_current)}");
         }
         catch (FormatException e)
         {
@@ -88,7 +88,7 @@ public sealed class CertificateStores
         }
     }
 
-    private static string Describe(LoadedCertificates certificates)
+    private static string DescribeIdentity(LoadedCertificates certificates)
     {
         if (certificates.Identity?.TargetCertificate is not { } identity)
         {
@@ -98,7 +98,7 @@ public sealed class CertificateStores
         return $"the certificate {identity.Subject}, valid until {identity.NotAfter.ToUniversalTime():yyyy-MM-dd HH:mm} UTC";
     }
 
-    private LoadedCertificates Load() => new(LoadIdentity(), LoadTrusted());
+    private LoadedCertificates LoadCertificates() => new(LoadIdentity(), LoadTrusted());
 
     private SslStreamCertificateContext? LoadIdentity()
     {
@@ -121,7 +121,7 @@ public sealed class CertificateStores
 
     private StoreContents? ParseKeyStore()
     {
-        if (_keyFile is { } file)
+        if (_keyStoreBytes is { } file)
         {
             return ParseStore(_options.KeyStoreFile!, file, _options.KeyStorePassword, _options.KeyPassword);
         }
@@ -137,7 +137,7 @@ public sealed class CertificateStores
 
     private X509Certificate2Collection? LoadTrusted()
     {
-        if (_trustFile is { } file)
+        if (_trustStoreBytes is { } file)
         {
             return ParseStore(_options.TrustStoreFile!, file, _options.TrustStorePassword).Certificates;
         }

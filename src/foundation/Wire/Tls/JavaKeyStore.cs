@@ -33,11 +33,11 @@ internal ref struct JavaKeyStore
     private const uint KeyEntry = 1;
     private const int HeaderBytes = 12;
     private const int DigestBytes = 20;
-    private const string KeyProtection = "1.3.6.1.4.1.42.2.17.1.1";
+    private const string KeyProtectionOid = "1.3.6.1.4.1.42.2.17.1.1";
 
     private ReadOnlySpan<byte> _rest;
 
-    public static bool IsMeantBy(ReadOnlySpan<byte> content) =>
+    public static bool HasJksHeader(ReadOnlySpan<byte> content) =>
         content.Length > HeaderBytes + DigestBytes && BinaryPrimitives.ReadUInt32BigEndian(content) == Magic;
 
     /// <param name="password">Null to read certificates without the integrity check.</param>
@@ -47,7 +47,7 @@ internal ref struct JavaKeyStore
         var body = content[..^DigestBytes];
         if (password is not null)
         {
-            var digest = SHA1.HashData([.. Bytes(password), .. "Mighty Aphrodite"u8, .. body]);
+            var digest = SHA1.HashData([.. EncodePassword(password), .. "Mighty Aphrodite"u8, .. body]);
             if (!digest.AsSpan().SequenceEqual(content[^DigestBytes..]))
             {
                 throw new FormatException("its password is wrong");
@@ -55,17 +55,17 @@ internal ref struct JavaKeyStore
         }
 
         var reader = new JavaKeyStore { _rest = body[sizeof(uint)..] };
-        var hasTypes = reader.TakeUInt32() == 2;
+        var hasTypes = reader.ReadUInt32() == 2;
         X509Certificate2? identity = null;
         var certificates = new X509Certificate2Collection();
-        for (var entries = reader.TakeUInt32(); entries > 0; entries--)
+        for (var entries = reader.ReadUInt32(); entries > 0; entries--)
         {
-            var isKeyEntry = reader.TakeUInt32() == KeyEntry;
+            var isKeyEntry = reader.ReadUInt32() == KeyEntry;
             // The alias and the date are not needed.
             reader.SkipString();
-            reader.Take(sizeof(long));
+            reader.ReadBytes(sizeof(long));
             var encryptedKey = isKeyEntry ? reader.ReadByteArray() : default;
-            var chainLength = isKeyEntry ? reader.TakeUInt32() : 1;
+            var chainLength = isKeyEntry ? reader.ReadUInt32() : 1;
             var chainStart = certificates.Count;
             for (var i = 0u; i < chainLength; i++)
             {
@@ -94,14 +94,14 @@ internal ref struct JavaKeyStore
             throw new FormatException("it has a private key, and no password is set");
         }
 
-        var keyPem = PemEncoding.Write("PRIVATE KEY", Decrypt(encryptedKey, Bytes(password)));
+        var keyPem = PemEncoding.Write("PRIVATE KEY", DecryptKey(encryptedKey, EncodePassword(password)));
         return X509Certificate2.CreateFromPem(certificate.ExportCertificatePem(), keyPem);
     }
 
     /// <summary>
     /// The key is XORed with a chain of hashes, each over the password and the previous hash, starting from a salt. A checksum of the key follows it.
     /// </summary>
-    private static byte[] Decrypt(ReadOnlySpan<byte> key, byte[] password)
+    private static byte[] DecryptKey(ReadOnlySpan<byte> key, byte[] password)
     {
         if (!AsnDecoder.TryReadEncodedValue(key, AsnEncodingRules.DER, out _, out var start, out _, out _))
         {
@@ -110,7 +110,7 @@ internal ref struct JavaKeyStore
 
         var rest = key[start..];
         AsnDecoder.ReadSequence(rest, AsnEncodingRules.DER, out var algorithmStart, out _, out var algorithmEnd);
-        if (AsnDecoder.ReadObjectIdentifier(rest[algorithmStart..], AsnEncodingRules.DER, out _) != KeyProtection)
+        if (AsnDecoder.ReadObjectIdentifier(rest[algorithmStart..], AsnEncodingRules.DER, out _) != KeyProtectionOid)
         {
             throw new FormatException(
                 "its private key is protected in a way that is not known here: convert it with keytool -importkeystore -deststoretype pkcs12");
@@ -142,17 +142,17 @@ internal ref struct JavaKeyStore
         return decrypted;
     }
 
-    private static byte[] Bytes(string password) => Encoding.BigEndianUnicode.GetBytes(password);
+    private static byte[] EncodePassword(string password) => Encoding.BigEndianUnicode.GetBytes(password);
 
-    private uint TakeUInt32() => BinaryPrimitives.ReadUInt32BigEndian(Take(sizeof(uint)));
+    private uint ReadUInt32() => BinaryPrimitives.ReadUInt32BigEndian(ReadBytes(sizeof(uint)));
 
-    private uint TakeUInt16() => BinaryPrimitives.ReadUInt16BigEndian(Take(sizeof(ushort)));
+    private uint ReadUInt16() => BinaryPrimitives.ReadUInt16BigEndian(ReadBytes(sizeof(ushort)));
 
-    private void SkipString() => Take(TakeUInt16());
+    private void SkipString() => ReadBytes(ReadUInt16());
 
-    private ReadOnlySpan<byte> ReadByteArray() => Take(TakeUInt32());
+    private ReadOnlySpan<byte> ReadByteArray() => ReadBytes(ReadUInt32());
 
-    private ReadOnlySpan<byte> Take(uint count)
+    private ReadOnlySpan<byte> ReadBytes(uint count)
     {
         if (count > _rest.Length)
         {

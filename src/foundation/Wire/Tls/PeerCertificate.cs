@@ -7,7 +7,7 @@ namespace Milena.Wire;
 public static class PeerCertificate
 {
     /// <summary>Tolerated as in Java: a chain may end at any trusted certificate, even an intermediate one.</summary>
-    private const X509ChainStatusFlags EndsEarly = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
+    private const X509ChainStatusFlags IncompleteChainFlags = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
 
     /// <summary>The policy for building a certificate chain. Create one for each connection, because a connection modifies it.</summary>
     /// <param name="trusted">Null for what the system trusts.</param>
@@ -36,7 +36,7 @@ public static class PeerCertificate
             return "it shows no certificate";
         }
 
-        if (errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors) && ChainError(certificate, chain, trusted) is { } reason)
+        if (errors.HasFlag(SslPolicyErrors.RemoteCertificateChainErrors) && FindChainProblem(certificate, chain, trusted) is { } reason)
         {
             return reason;
         }
@@ -49,7 +49,7 @@ public static class PeerCertificate
         return null;
     }
 
-    private static string? ChainError(X509Certificate2 certificate, X509Chain chain, X509Certificate2Collection? trusted)
+    private static string? FindChainProblem(X509Certificate2 certificate, X509Chain chain, X509Certificate2Collection? trusted)
     {
         var problems = chain.ChainStatus.Aggregate(X509ChainStatusFlags.NoError, (all, status) => all | status.Status);
         if (problems.HasFlag(X509ChainStatusFlags.NotTimeValid))
@@ -59,7 +59,7 @@ public static class PeerCertificate
             return DescribeValidityProblem(invalid ?? certificate);
         }
 
-        if ((problems & ~EndsEarly) == X509ChainStatusFlags.NoError)
+        if ((problems & ~IncompleteChainFlags) == X509ChainStatusFlags.NoError)
         {
             if (trusted is not null && chain.ChainElements.Any(element => IsTrusted(element.Certificate, trusted)))
             {
@@ -69,7 +69,7 @@ public static class PeerCertificate
             return $"its certificate ({certificate.Subject}) was issued by {certificate.Issuer}, which is not trusted here";
         }
 
-        var firstProblem = chain.ChainStatus.First(status => (status.Status & ~EndsEarly) != 0);
+        var firstProblem = chain.ChainStatus.First(status => (status.Status & ~IncompleteChainFlags) != 0);
         var reason = firstProblem.StatusInformation.Trim().TrimEnd('.');
         return $"its certificate ({certificate.Subject}) is not accepted: {reason}";
     }

@@ -10,7 +10,7 @@ namespace Milena.Wire;
 /// <param name="Certificates">All certificates, without keys.</param>
 internal sealed record StoreContents(X509Certificate2? Identity, X509Certificate2Collection Certificates)
 {
-    private const int WrongPassword = unchecked((int)0x80070056);
+    private const int WrongPasswordHResult = unchecked((int)0x80070056);
     private const byte Asn1SequenceTag = 0x30;
 
     /// <param name="content">A file in JKS, PKCS12 or PEM.</param>
@@ -20,7 +20,7 @@ internal sealed record StoreContents(X509Certificate2? Identity, X509Certificate
     {
         try
         {
-            if (JavaKeyStore.IsMeantBy(content))
+            if (JavaKeyStore.HasJksHeader(content))
             {
                 return JavaKeyStore.Read(content, password, keyPassword);
             }
@@ -35,7 +35,7 @@ internal sealed record StoreContents(X509Certificate2? Identity, X509Certificate
         }
         catch (Exception e) when (e is CryptographicException or AsnContentException)
         {
-            var reason = e.HResult == WrongPassword ? "its password is wrong" : e.Message.TrimEnd('.');
+            var reason = e.HResult == WrongPasswordHResult ? "its password is wrong" : e.Message.TrimEnd('.');
             throw new FormatException(reason, e);
         }
     }

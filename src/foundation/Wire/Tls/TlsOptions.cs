@@ -55,8 +55,8 @@ public sealed record TlsOptions
     public static TlsOptions From(Func<string, string?> setting)
     {
         string? Find(string name) => setting(name) is { Length: > 0 } value ? value : null;
-        CheckType("ssl.keystore.type", Find("ssl.keystore.type"));
-        CheckType("ssl.truststore.type", Find("ssl.truststore.type"));
+        ValidateStoreType("ssl.keystore.type", Find("ssl.keystore.type"));
+        ValidateStoreType("ssl.truststore.type", Find("ssl.truststore.type"));
         return new TlsOptions
         {
             KeyStoreFile = Find("ssl.keystore.location"),
@@ -68,8 +68,8 @@ public sealed record TlsOptions
             TrustStoreFile = Find("ssl.truststore.location") ?? Find("ssl.ca.location"),
             TrustStorePassword = Find("ssl.truststore.password"),
             TrustedPem = Find("ssl.truststore.certificates"),
-            Protocols = ProtocolsOf(Find("ssl.enabled.protocols") ?? "TLSv1.2,TLSv1.3"),
-            CipherSuites = [.. Split(Find("ssl.cipher.suites")).Select(ParseCipherSuite)],
+            Protocols = ParseProtocols(Find("ssl.enabled.protocols") ?? "TLSv1.2,TLSv1.3"),
+            CipherSuites = [.. SplitList(Find("ssl.cipher.suites")).Select(ParseCipherSuite)],
             CheckHostName = setting("ssl.endpoint.identification.algorithm") is not "",
         };
     }
@@ -78,7 +78,7 @@ public sealed record TlsOptions
     public override string ToString() => $"TLS, key store {KeyStoreFile ?? "none"}, trust store {TrustStoreFile ?? "none"}";
 
     /// <summary>Only validates the setting: the actual type is detected from the store's content.</summary>
-    private static void CheckType(string name, string? type)
+    private static void ValidateStoreType(string name, string? type)
     {
         if (type is not null && !Array.Exists(["PEM", "PKCS12", "JKS"], known => known.Equals(type, StringComparison.OrdinalIgnoreCase)))
         {
@@ -96,10 +96,10 @@ public sealed record TlsOptions
         return suite;
     }
 
-    private static SslProtocols ProtocolsOf(string text)
+    private static SslProtocols ParseProtocols(string text)
     {
         var protocols = SslProtocols.None;
-        foreach (var name in Split(text))
+        foreach (var name in SplitList(text))
         {
             protocols |= name switch
             {
@@ -112,5 +112,5 @@ public sealed record TlsOptions
         return protocols;
     }
 
-    private static string[] Split(string? text) => (text ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
+    private static string[] SplitList(string? text) => (text ?? "").Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 }
