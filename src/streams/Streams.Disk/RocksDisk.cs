@@ -23,9 +23,9 @@ public sealed partial class RocksDisk : IStateDisk
         _folder = folder ?? Path.Combine(Path.GetTempPath(), "milena-streams");
         if (Directory.Exists(_folder))
         {
-            foreach (var path in Directory.EnumerateDirectories(_folder).Where(path => Own.IsMatch(path)))
+            foreach (var path in Directory.EnumerateDirectories(_folder).Where(path => DatabaseFolderPattern.IsMatch(path)))
             {
-                DeleteAbandoned(path);
+                DeleteIfAbandoned(path);
             }
         }
     }
@@ -34,15 +34,15 @@ public sealed partial class RocksDisk : IStateDisk
     public string? Folder { get; }
 
     [GeneratedRegex(@"-\d+-[0-9a-f]{32}$")]
-    private static partial Regex Own { get; }
+    private static partial Regex DatabaseFolderPattern { get; }
 
     /// <inheritdoc/>
-    public IDiskMap Open(string name) => new Map(PathOf(name), savedPath: null);
+    public IDiskMap Open(string name) => new Map(CreateDatabasePath(name), savedPath: null);
 
     /// <inheritdoc/>
-    public IDiskMap Reopen(string name, string path) => new Map(PathOf(name), path);
+    public IDiskMap Reopen(string name, string path) => new Map(CreateDatabasePath(name), path);
 
-    private string PathOf(string name)
+    private string CreateDatabasePath(string name)
     {
         var label = FileNames.ToPortable(name[..Math.Min(name.Length, MaxNameLength)]);
         return Path.Combine(_folder, $"{label}-{Environment.ProcessId}-{Guid.NewGuid():N}");
@@ -51,7 +51,7 @@ public sealed partial class RocksDisk : IStateDisk
     /// <summary>
     /// Deletes a database unless a process has it open. An open database is locked, and the operating system releases the lock when the process ends.
     /// </summary>
-    private static void DeleteAbandoned(string path)
+    private static void DeleteIfAbandoned(string path)
     {
         // RocksDB writes CURRENT after it has taken the lock. If the file is missing, a process may be about to open this database.
         if (!File.Exists(Path.Combine(path, "CURRENT")))
@@ -69,10 +69,10 @@ public sealed partial class RocksDisk : IStateDisk
         }
 
         // RocksDB leaves a table file that it has not ingested yet.
-        Delete(path);
+        DeleteFolder(path);
     }
 
-    private static void Delete(string path)
+    private static void DeleteFolder(string path)
     {
         try
         {
@@ -98,7 +98,7 @@ public sealed partial class RocksDisk : IStateDisk
         private const int BloomFilterBitsPerKey = 10;
 
         /// <summary>One cache for the process, since stores keep their recent entries themselves. RocksDB's default is 32 MB per store.</summary>
-        private static readonly Cache Blocks = Cache.CreateLru(32 << 20);
+        private static readonly Cache BlockCache = Cache.CreateLru(32 << 20);
 
         private readonly string _path;
         private readonly RocksDb _database;
@@ -106,8 +106,8 @@ public sealed partial class RocksDisk : IStateDisk
         /// <summary>
         /// The open iterators. They must be disposed before the database, or the process crashes. Also the lock for the iterators and the database.
         /// </summary>
-        private readonly HashSet<Iterator> _scans = [];
-        private readonly WriteOptions _unlogged = new WriteOptions().DisableWal(1);
+        private readonly HashSet<Iterator> _iterators = [];
+        private readonly WriteOptions _writeWithoutWal = new WriteOptions().DisableWal(1);
         private bool _isClosed;
 
         /// <param name="savedPath">The files to continue with; null for none.</param>
@@ -124,7 +124,7 @@ public sealed partial class RocksDisk : IStateDisk
                 Directory.Move(savedPath, path);
             }
 
-            var options = new DbOptions().SetCreateIfMissing(savedPath is null).SetWriteBufferSize(WriteBufferBytes).SetBlockBasedTableFactory(Tables());
+            var options = new DbOptions().SetCreateIfMissing(savedPath is null).SetWriteBufferSize(WriteBufferBytes).SetBlockBasedTableFactory(CreateTableOptions());
             // Do not flush on close: the files are deleted anyway, unless Keep has already flushed them.
             Native.Instance.rocksdb_options_set_avoid_flush_during_shutdown(options.Handle, 1);
             Native.Instance.rocksdb_options_set_memtable_prefix_bloom_size_ratio(options.Handle, WriteBufferFilterRatio);
@@ -139,7 +139,7 @@ public sealed partial class RocksDisk : IStateDisk
         public void Write(IEnumerable<KeyValuePair<byte[], byte[]?>> changes)
         {
             using var batch = new WriteBatch();
-            ForEach(changes, (key, value) =>
+            ForEachChange(changes, (key, value) =>
             {
                 if (value is null)
                 {
@@ -151,7 +151,7 @@ public sealed partial class RocksDisk : IStateDisk
                 }
             });
 
-            _database.Write(batch, _unlogged);
+            _database.Write(batch, _writeWithoutWal);
         }
 
         /// <summary>Writes a table file for RocksDB to ingest, which saves the work of the write buffer and most compactions.</summary>
@@ -165,10 +165,10 @@ public sealed partial class RocksDisk : IStateDisk
 
             // A new name each time: the database may keep the file by a hard link, so it must never be written again.
             var path = Path.Combine(_path, $"sorted-{Guid.NewGuid():N}");
-            using (var file = new SstFileWriter(new EnvOptions(), new ColumnFamilyOptions().SetBlockBasedTableFactory(Tables())))
+            using (var file = new SstFileWriter(new EnvOptions(), new ColumnFamilyOptions().SetBlockBasedTableFactory(CreateTableOptions())))
             {
                 file.Open(path);
-                ForEach(changes, (key, value) =>
+                ForEachChange(changes, (key, value) =>
                 {
                     if (value is null)
                     {
@@ -188,25 +188,25 @@ public sealed partial class RocksDisk : IStateDisk
             GC.KeepAlive(ingestOptions);
         }
 
-        public IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from, byte[]? to) => Walk(from, to, isReverse: false);
+        public IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from, byte[]? to) => ScanRange(from, to, isReverse: false);
 
-        public IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from, byte[]? to) => Walk(to, from, isReverse: true);
+        public IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from, byte[]? to) => ScanRange(to, from, isReverse: true);
 
         public void Keep(string path)
         {
             _database.Flush(new FlushOptions().SetWaitForFlush(true));
-            Close();
+            CloseDatabase();
             Directory.Move(_path, path);
         }
 
         public void Dispose()
         {
-            Close();
-            Delete(_path);
+            CloseDatabase();
+            DeleteFolder(_path);
         }
 
         /// <param name="write">Must not keep the arrays.</param>
-        private static void ForEach(IEnumerable<KeyValuePair<byte[], byte[]?>> changes, Action<byte[], byte[]?> write)
+        private static void ForEachChange(IEnumerable<KeyValuePair<byte[], byte[]?>> changes, Action<byte[], byte[]?> write)
         {
             if (changes is SortedEntries packed)
             {
@@ -220,14 +220,14 @@ public sealed partial class RocksDisk : IStateDisk
             }
         }
 
-        private static BlockBasedTableOptions Tables() =>
+        private static BlockBasedTableOptions CreateTableOptions() =>
             new BlockBasedTableOptions()
-                .SetBlockCache(Blocks)
+                .SetBlockCache(BlockCache)
                 .SetFilterPolicy(BloomFilterPolicy.Create(BloomFilterBitsPerKey, false));
 
-        private void Close()
+        private void CloseDatabase()
         {
-            lock (_scans)
+            lock (_iterators)
             {
                 if (_isClosed)
                 {
@@ -235,39 +235,39 @@ public sealed partial class RocksDisk : IStateDisk
                 }
 
                 _isClosed = true;
-                foreach (var iterator in _scans)
+                foreach (var iterator in _iterators)
                 {
                     iterator.Dispose();
                 }
 
-                _scans.Clear();
+                _iterators.Clear();
                 _database.Dispose();
             }
         }
 
-        private IEnumerable<KeyValuePair<byte[], byte[]>> Walk(byte[]? first, byte[]? last, bool isReverse)
+        private IEnumerable<KeyValuePair<byte[], byte[]>> ScanRange(byte[]? first, byte[]? last, bool isReverse)
         {
-            var iterator = Begin(first, isReverse);
+            var iterator = OpenIterator(first, isReverse);
             try
             {
-                while (Take(iterator, last, isReverse) is { } entry)
+                while (ReadNextEntry(iterator, last, isReverse) is { } entry)
                 {
                     yield return entry;
                 }
             }
             finally
             {
-                End(iterator);
+                CloseIterator(iterator);
             }
         }
 
-        private Iterator Begin(byte[]? first, bool isReverse)
+        private Iterator OpenIterator(byte[]? first, bool isReverse)
         {
-            lock (_scans)
+            lock (_iterators)
             {
                 ThrowIfClosed();
                 var iterator = _database.NewIterator();
-                _scans.Add(iterator);
+                _iterators.Add(iterator);
                 if (first is null)
                 {
                     return isReverse ? iterator.SeekToLast() : iterator.SeekToFirst();
@@ -277,9 +277,9 @@ public sealed partial class RocksDisk : IStateDisk
             }
         }
 
-        private KeyValuePair<byte[], byte[]>? Take(Iterator iterator, byte[]? last, bool isReverse)
+        private KeyValuePair<byte[], byte[]>? ReadNextEntry(Iterator iterator, byte[]? last, bool isReverse)
         {
-            lock (_scans)
+            lock (_iterators)
             {
                 ThrowIfClosed();
                 if (!iterator.Valid())
@@ -310,11 +310,11 @@ public sealed partial class RocksDisk : IStateDisk
             }
         }
 
-        private void End(Iterator iterator)
+        private void CloseIterator(Iterator iterator)
         {
-            lock (_scans)
+            lock (_iterators)
             {
-                if (_scans.Remove(iterator))
+                if (_iterators.Remove(iterator))
                 {
                     iterator.Dispose();
                 }

@@ -10,10 +10,10 @@ namespace Milena.Streams.Hosting;
 internal sealed class HostedStreams : BackgroundService, IAsyncDisposable
 {
     /// <summary>Time for the last commit after the host's shutdown timeout, which services that stop earlier may have used up.</summary>
-    private static readonly TimeSpan Grace = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan FinalCommitGrace = TimeSpan.FromSeconds(3);
 
-    private readonly TaskCompletionSource _begins = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly CancellationTokenSource _givingUp = new();
+    private readonly TaskCompletionSource _hostStarted = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CancellationTokenSource _shutdownDeadline = new();
 
     public HostedStreams(string applicationId, Action<StreamsBuilder, IServiceProvider> build, IServiceProvider services)
     {
@@ -35,21 +35,21 @@ internal sealed class HostedStreams : BackgroundService, IAsyncDisposable
 
         var builder = new StreamsBuilder(serdes);
         build(builder, services);
-        Application = new StreamsApplication(builder.Build(), client, applicationId, options.Streams, _begins.Task) { GivenUp = _givingUp.Token };
+        Application = new StreamsApplication(builder.Build(), client, applicationId, options.Streams, _hostStarted.Task) { GivenUp = _shutdownDeadline.Token };
     }
 
     public StreamsApplication Application { get; }
 
     public override Task StartAsync(CancellationToken cancellationToken)
     {
-        _begins.TrySetResult();
+        _hostStarted.TrySetResult();
         return base.StartAsync(cancellationToken);
     }
 
     /// <param name="cancellationToken">Cancelled when the host's shutdown timeout is over.</param>
     public override async Task StopAsync(CancellationToken cancellationToken)
     {
-        using var timeout = cancellationToken.Register(() => _givingUp.CancelAfter(Grace));
+        using var timeout = cancellationToken.Register(() => _shutdownDeadline.CancelAfter(FinalCommitGrace));
         await Application.DisposeAsync().ConfigureAwait(false);
         await base.StopAsync(cancellationToken).ConfigureAwait(false);
     }

@@ -24,7 +24,7 @@ public static class StreamsHealth
         {
             var results = services.GetServices<AddedStreams>()
                 .Where(added => applicationId is null || added.ApplicationId == applicationId)
-                .Select(added => Of(services.GetRequiredKeyedService<StreamsApplication>(added.ApplicationId)))
+                .Select(added => CheckApplication(services.GetRequiredKeyedService<StreamsApplication>(added.ApplicationId)))
                 .OrderBy(result => result.Status)
                 .ToList();
             if (results.Count == 0)
@@ -37,7 +37,7 @@ public static class StreamsHealth
             return Task.FromResult(new HealthCheckResult(worst.Status, description, worst.Exception));
         }
 
-        private static HealthCheckResult Of(StreamsApplication application)
+        private static HealthCheckResult CheckApplication(StreamsApplication application)
         {
             var subject = $"The application {application.ApplicationId}";
             return application.State switch

@@ -51,7 +51,7 @@ public static class StreamsServices
         // AddHostedService would skip a second application as a duplicate.
         services.AddSingleton<IHostedService>(provider => provider.GetRequiredKeyedService<HostedStreams>(applicationId));
         services.AddSingleton(new AddedStreams(applicationId));
-        services.TryAddSingleton(TheOnlyOne);
+        services.TryAddSingleton(GetSingleApplication);
         return services;
     }
 
@@ -89,7 +89,7 @@ public static class StreamsServices
                     e = inner;
                 }
 
-                throw Wrong(applicationId, $"The configuration section '{(section as IConfigurationSection)?.Path}' is wrong. {e.Message}");
+                throw CreateValidationError(applicationId, $"The configuration section '{(section as IConfigurationSection)?.Path}' is wrong. {e.Message}");
             }
 
             // The binder writes back the default that it has read, which would then no longer follow ExactlyOnce.
@@ -102,7 +102,7 @@ public static class StreamsServices
         }
     }
 
-    private static StreamsApplication TheOnlyOne(IServiceProvider services)
+    private static StreamsApplication GetSingleApplication(IServiceProvider services)
     {
         var ids = services.GetServices<AddedStreams>().Select(added => added.ApplicationId).ToList();
         if (ids is not [var id])
@@ -123,11 +123,11 @@ public static class StreamsServices
         }
         catch (ArgumentException e)
         {
-            throw Wrong(applicationId, $"The options of the application {applicationId} are wrong. {e.Message}");
+            throw CreateValidationError(applicationId, $"The options of the application {applicationId} are wrong. {e.Message}");
         }
     }
 
-    private static OptionsValidationException Wrong(string applicationId, string message) => new(applicationId, typeof(MilenaStreamsOptions), [message]);
+    private static OptionsValidationException CreateValidationError(string applicationId, string message) => new(applicationId, typeof(MilenaStreamsOptions), [message]);
 }
 
 /// <summary>Lists an application among the services without creating it.</summary>

@@ -10,15 +10,15 @@ namespace Milena.Streams.Testing;
 public sealed class TopologyTestDriver : IDisposable
 {
     /// <summary>How long a call of a service may take, by the real clock.</summary>
-    private static readonly TimeSpan CallLimit = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(30);
 
-    private readonly Dictionary<string, Queue<WrittenRecord>> _written = [];
+    private readonly Dictionary<string, Queue<WrittenRecord>> _outputByTopic = [];
     private readonly Dictionary<string, long> _offsets = [];
     private readonly SingleInstanceOutput _output = new(keepsChangelogs: true);
     private readonly TestClock _clock;
     private readonly SerdeSource _serdes;
     private readonly StreamTask _task;
-    private readonly StreamTask _global;
+    private readonly StreamTask _globalTask;
 
     /// <summary>Opens the steps and stores of a topology. All state is in memory, and starts empty.</summary>
     /// <param name="start">The clock's time at first; null for now.</param>
@@ -27,27 +27,27 @@ public sealed class TopologyTestDriver : IDisposable
     {
         _clock = new TestClock(start ?? DateTimeOffset.UtcNow);
         _serdes = serdes ?? SerdeSource.Default;
-        var subtopologies = Subtopology.Of(topology);
+        var subtopologies = Subtopology.SplitTopology(topology);
         var errors = new ErrorHandling(failed => OnUnreadable(failed), _ => ErrorResponse.Fail, _ => { });
         var dropped = new DroppedRecords(NullLogger.Instance);
         var globalContext = new TaskContext(applicationId, new TaskId(-1, 0), _output, _clock, new Dictionary<string, IStateStore>(), dropped);
         var globalNodes = subtopologies.Where(part => part.IsGlobal).SelectMany(part => part.Nodes);
-        _global = new StreamTask(topology, globalNodes, globalContext, errors);
+        _globalTask = new StreamTask(topology, globalNodes, globalContext, errors);
 
-        var globalStores = _global.Stores.ToDictionary(store => store.Key, store => (IStateStore)store.Value);
+        var globalStores = _globalTask.Stores.ToDictionary(store => store.Key, store => (IStateStore)store.Value);
         var context = new TaskContext(applicationId, new TaskId(0, 0), _output, _clock, globalStores, dropped);
         var taskNodes = subtopologies.Where(part => !part.IsGlobal).SelectMany(part => part.Nodes);
         _task = new StreamTask(topology, taskNodes, context, errors);
 
-        var names = topology.NamesFor(applicationId);
+        var names = topology.CreateTopicNames(applicationId);
         var changelogTopics = topology.Stores.Values
             .Where(store => store is { IsLogged: true, IsGlobal: false })
-            .Select(store => names.ChangelogOf(store.Name));
-        InternalTopics = [.. topology.InternalTopics.Keys.Select(names.Of), .. changelogTopics];
+            .Select(store => names.GetChangelogTopic(store.Name));
+        InternalTopics = [.. topology.InternalTopics.Keys.Select(names.ResolveTopic), .. changelogTopics];
 
-        _global.Open();
+        _globalTask.Open();
         _task.Open();
-        Run();
+        ProcessUntilIdle();
     }
 
     /// <summary>Decides about records that a serde cannot read, as in <see cref="StreamsOptions"/>.</summary>
@@ -70,21 +70,21 @@ public sealed class TopologyTestDriver : IDisposable
         string topic, TKey? key, TValue? value, DateTimeOffset? timestamp = null, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null,
         ISerde<TKey>? keys = null, ISerde<TValue>? values = null)
     {
-        if (!_task.Reads(topic) && !_global.Reads(topic))
+        if (!_task.Reads(topic) && !_globalTask.Reads(topic))
         {
             throw new ArgumentException($"The topology does not read the topic '{topic}'.", nameof(topic));
         }
 
         var record = new Record<TKey, TValue>(key, value, timestamp ?? Now, headers);
         _output.Send(topic, partition: null, record, keys ?? _serdes.For<TKey>(), values ?? _serdes.For<TValue>());
-        Deliver(_output.Written.Dequeue());
-        Run();
+        DeliverToTasks(_output.Written.Dequeue());
+        ProcessUntilIdle();
     }
 
     /// <summary>The next record that the topology has written to a topic; null if there is none.</summary>
     public Record<TKey, TValue>? Read<TKey, TValue>(string topic, ISerde<TKey>? keys = null, ISerde<TValue>? values = null)
     {
-        if (!_written.TryGetValue(topic, out var written) || !written.TryDequeue(out var record))
+        if (!_outputByTopic.TryGetValue(topic, out var written) || !written.TryDequeue(out var record))
         {
             return null;
         }
@@ -123,7 +123,7 @@ public sealed class TopologyTestDriver : IDisposable
     {
         _clock.Advance(time);
         _task.Punctuate();
-        Run();
+        ProcessUntilIdle();
     }
 
     /// <summary>A table's store, by the name that it was given.</summary>
@@ -142,37 +142,37 @@ public sealed class TopologyTestDriver : IDisposable
     public void Dispose()
     {
         _task.Close();
-        _global.Close();
+        _globalTask.Close();
     }
 
     /// <summary>Processes all waiting records, and the records that result from them.</summary>
-    private void Run()
+    private void ProcessUntilIdle()
     {
         while (true)
         {
             while (_output.Written.TryDequeue(out var record))
             {
-                if (!_written.TryGetValue(record.Topic, out var written))
+                if (!_outputByTopic.TryGetValue(record.Topic, out var written))
                 {
                     written = new Queue<WrittenRecord>();
-                    _written[record.Topic] = written;
+                    _outputByTopic[record.Topic] = written;
                 }
 
                 written.Enqueue(record);
-                if (_task.Reads(record.Topic) || _global.Reads(record.Topic))
+                if (_task.Reads(record.Topic) || _globalTask.Reads(record.Topic))
                 {
-                    Deliver(record);
+                    DeliverToTasks(record);
                 }
             }
 
-            while (_global.Process())
+            while (_globalTask.Process())
             {
             }
 
             var hasProcessed = _task.Process();
             if (!hasProcessed)
             {
-                var hasCallResult = _task.Context.Calls.Wait(CallLimit);
+                var hasCallResult = _task.Context.Calls.Wait(CallTimeout);
                 if (!hasCallResult)
                 {
                     return;
@@ -183,16 +183,16 @@ public sealed class TopologyTestDriver : IDisposable
         }
     }
 
-    private void Deliver(WrittenRecord record)
+    private void DeliverToTasks(WrittenRecord record)
     {
         var partition = new TopicPartition(record.Topic, 0);
         _offsets[record.Topic] = _offsets.GetValueOrDefault(record.Topic, -1) + 1;
         var consumed = new ConsumedRecord<byte[], byte[]>(
             record.Topic, 0, _offsets[record.Topic], DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs), record.Key,
             record.Value, record.Headers);
-        foreach (var task in new[] { _global, _task }.Where(task => task.Reads(record.Topic)))
+        foreach (var task in new[] { _globalTask, _task }.Where(task => task.Reads(record.Topic)))
         {
-            task.Read(partition);
+            task.AddPartition(partition);
             task.Add(consumed);
         }
     }

@@ -35,7 +35,7 @@ public sealed record AsyncCalls
     }
 
     /// <param name="failures">How often the call has failed, 1 or more.</param>
-    internal TimeSpan BackOffAfter(int failures)
+    internal TimeSpan GetBackOff(int failures)
     {
         var uncappedTicks = BackOff.Ticks * Math.Pow(2, failures - 1);
         return TimeSpan.FromTicks((long)Math.Min(MaxBackOff.Ticks, uncappedTicks));

@@ -4,12 +4,12 @@ namespace Milena.Streams;
 public sealed class BranchedKStream<TKey, TValue>
 {
     private readonly List<Func<TKey, TValue, bool>?> _conditions;
-    private readonly Func<string, Func<TKey, TValue, bool>?, KStream<TKey, TValue>> _add;
+    private readonly Func<string, Func<TKey, TValue, bool>?, KStream<TKey, TValue>> _addBranch;
 
     internal BranchedKStream(List<Func<TKey, TValue, bool>?> conditions, Func<string, Func<TKey, TValue, bool>?, KStream<TKey, TValue>> add)
     {
         _conditions = conditions;
-        _add = add;
+        _addBranch = add;
     }
 
     /// <summary>Takes the records that no branch before has taken and for which the condition holds.</summary>
@@ -22,10 +22,10 @@ public sealed class BranchedKStream<TKey, TValue>
             throw new InvalidOperationException("The default branch takes all that is left, and comes last.");
         }
 
-        branch = _add(name ?? $"{_conditions.Count + 1}", predicate);
+        branch = _addBranch(name ?? $"{_conditions.Count + 1}", predicate);
         return this;
     }
 
     /// <summary>Takes all records that are left.</summary>
-    public void Default(out KStream<TKey, TValue> branch, string? name = null) => branch = _add(name ?? "0", null);
+    public void Default(out KStream<TKey, TValue> branch, string? name = null) => branch = _addBranch(name ?? "0", null);
 }

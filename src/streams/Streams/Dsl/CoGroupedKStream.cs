@@ -25,11 +25,11 @@ public sealed class CoGroupedKStream<TKey, TResult>
     /// <param name="initial">The initial aggregate of a key.</param>
     public KTable<TKey, TResult> Aggregate(Func<TResult> initial, Materialized<TKey, TResult>? store = null, string? name = null)
     {
-        var storeName = StoreNameOf(store);
-        var (keys, values) = SerdesOf(store);
+        var storeName = ResolveStoreName(store);
+        var (keys, values) = ResolveSerdes(store);
         var view = new StoredView<TKey, TResult>(storeName);
         return Build(
-            Stores.KeyValue(storeName, keys, values, store), new CoGroupSteps<TKey, TResult>(view, storeName, initial), view, keys, values, name);
+            Stores.DefineKeyValueStore(storeName, keys, values, store), new CoGroupSteps<TKey, TResult>(view, storeName, initial), view, keys, values, name);
     }
 
     /// <summary>Divides the records of each key by their times.</summary>
@@ -38,9 +38,9 @@ public sealed class CoGroupedKStream<TKey, TResult>
     /// <summary>Divides the records of each key into sessions.</summary>
     public SessionWindowedCoGroupedKStream<TKey, TResult> WindowedBy(SessionWindows windows) => new(this, windows);
 
-    internal string StoreNameOf(Materialized<TKey, TResult>? store) => store?.Name ?? _builder.NewStoreName("COGROUPKSTREAM-AGGREGATE-");
+    internal string ResolveStoreName(Materialized<TKey, TResult>? store) => store?.Name ?? _builder.NewStoreName("COGROUPKSTREAM-AGGREGATE-");
 
-    internal (ISerde<TKey> Keys, ISerde<TResult> Values) SerdesOf(Materialized<TKey, TResult>? store) =>
+    internal (ISerde<TKey> Keys, ISerde<TResult> Values) ResolveSerdes(Materialized<TKey, TResult>? store) =>
         (store?.Keys ?? _members[0].Keys, store?.Values ?? _builder.Serdes.For<TResult>());
 
     internal KTable<TTableKey, TResult> Build<TTableKey>(

@@ -12,5 +12,5 @@ public sealed partial class KGroupedStream<TKey, TValue>
 
     /// <summary>The step that provides the grouped records. If the keys have changed, this is the source of a repartition topic.</summary>
     /// <param name="store">Names the repartition topic if the group has no name.</param>
-    internal (NodeDefinition Node, ImmutableHashSet<string> Sources) Connect(string store) => _stream.Grouped(_name ?? store, Keys, Values);
+    internal (NodeDefinition Node, ImmutableHashSet<string> Sources) Connect(string store) => _stream.RepartitionForGrouping(_name ?? store, Keys, Values);
 }

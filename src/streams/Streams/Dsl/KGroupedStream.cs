@@ -39,9 +39,9 @@ public sealed partial class KGroupedStream<TKey, TValue>
     {
         var storeName = store?.Name ?? _builder.NewStoreName("KSTREAM-AGGREGATE-");
         var view = new StoredView<TKey, TResult>(storeName, store?.History is not null);
-        return Build(
-            _builder.NameOf(name, "KSTREAM-AGGREGATE-"),
-            Stores.KeyValue(storeName, Keys, _builder.Serdes.For<TResult>(), store),
+        return BuildTable(
+            _builder.ResolveName(name, "KSTREAM-AGGREGATE-"),
+            Stores.DefineKeyValueStore(storeName, Keys, _builder.Serdes.For<TResult>(), store),
             () => new StreamAggregate<TKey, TValue, TResult>(view, storeName, initial, add),
             view,
             store?.Keys ?? Keys,
@@ -53,19 +53,19 @@ public sealed partial class KGroupedStream<TKey, TValue>
     {
         var storeName = store?.Name ?? _builder.NewStoreName("KSTREAM-REDUCE-");
         var view = new StoredView<TKey, TValue>(storeName, store?.History is not null);
-        return Build(
-            _builder.NameOf(name, "KSTREAM-REDUCE-"),
-            Stores.KeyValue(storeName, Keys, Values, store),
+        return BuildTable(
+            _builder.ResolveName(name, "KSTREAM-REDUCE-"),
+            Stores.DefineKeyValueStore(storeName, Keys, Values, store),
             () => new StreamReduce<TKey, TValue>(view, storeName, combine),
             view,
             store?.Keys ?? Keys,
             store?.Values ?? _values);
     }
 
-    internal KTable<TNewKey, TResult> Build<TNewKey, TResult>(
+    internal KTable<TNewKey, TResult> BuildTable<TNewKey, TResult>(
         string name, StoreDefinition store, Func<Node> create, TableView<TNewKey, TResult> view, ISerde<TNewKey> keys, ISerde<TResult>? values)
     {
-        var (parent, sources) = _stream.Grouped(_name ?? store.Name, Keys, Values);
+        var (parent, sources) = _stream.RepartitionForGrouping(_name ?? store.Name, Keys, Values);
         var node = _builder.Topology.Add(new ProcessorDefinition(name, create), parent);
         _builder.Topology.AddStore(store, node);
         return new KTable<TNewKey, TResult>(_builder, node, view, keys, values, sources);

@@ -31,7 +31,7 @@ public sealed class KGroupedTable<TKey, TValue>
         Func<TResult> initial, Func<TKey, TValue, TResult, TResult> add, Func<TKey, TValue, TResult, TResult> remove,
         Materialized<TKey, TResult>? store = null, string? name = null)
     {
-        return Build("KTABLE-AGGREGATE-", AddValue, remove, store, name, values: null);
+        return BuildTable("KTABLE-AGGREGATE-", AddValue, remove, store, name, values: null);
 
         TResult AddValue(TKey key, TValue value, Maybe<TResult> stored)
         {
@@ -45,7 +45,7 @@ public sealed class KGroupedTable<TKey, TValue>
     /// <param name="remove">Like <paramref name="add"/>, for a value that was removed from the group.</param>
     public KTable<TKey, TValue> Reduce(
         Func<TValue, TValue, TValue> add, Func<TValue, TValue, TValue> remove, Materialized<TKey, TValue>? store = null, string? name = null) =>
-        Build(
+        BuildTable(
             "KTABLE-REDUCE-",
             add: (_, value, aggregate) => aggregate.Has ? add(aggregate.Value, value) : value,
             remove: (_, value, aggregate) => remove(aggregate, value),
@@ -53,7 +53,7 @@ public sealed class KGroupedTable<TKey, TValue>
             name,
             _values);
 
-    private KTable<TKey, TResult> Build<TResult>(
+    private KTable<TKey, TResult> BuildTable<TResult>(
         string prefix, Func<TKey, TValue, Maybe<TResult>, TResult> add, Func<TKey, TValue, TResult, TResult> remove,
         Materialized<TKey, TResult>? store, string? name, ISerde<TResult>? values)
     {
@@ -67,9 +67,9 @@ public sealed class KGroupedTable<TKey, TValue>
         var repartitionSource = _builder.Topology.Add(new SourceDefinition<TKey, Change<TValue>>(sourceName, [topic], null, _keys, changeSerde, null));
         var view = new StoredView<TKey, TResult>(storeName);
         var node = _builder.Topology.Add(
-            new ProcessorDefinition(_builder.NameOf(name, prefix), () => new TableAggregate<TKey, TValue, TResult>(view, storeName, add, remove)),
+            new ProcessorDefinition(_builder.ResolveName(name, prefix), () => new TableAggregate<TKey, TValue, TResult>(view, storeName, add, remove)),
             repartitionSource);
-        _builder.Topology.AddStore(Stores.KeyValue(storeName, _keys, values ?? _builder.Serdes.For<TResult>(), store), node);
+        _builder.Topology.AddStore(Stores.DefineKeyValueStore(storeName, _keys, values ?? _builder.Serdes.For<TResult>(), store), node);
         return new KTable<TKey, TResult>(_builder, node, view, store?.Keys ?? _keys, store?.Values ?? values, [repartitionSource.Name]);
     }
 }

@@ -27,7 +27,7 @@ public sealed partial class KStream<TKey, TValue>
             return record.With(Maybe.Of(value));
         }
 
-        var node = Call(MapRecordAsync, calls, name);
+        var node = AddAsyncStep(MapRecordAsync, calls, name);
         return new(_builder, node, _keys, values: null, _sources, _isRekeyed);
     }
 
@@ -43,14 +43,14 @@ public sealed partial class KStream<TKey, TValue>
             return new Record<TNewKey, TNewValue>(Maybe.Of(key), Maybe.Of(value), record.TimestampMs, record.Headers);
         }
 
-        return new KStream<TNewKey, TNewValue>(_builder, Call(MapRecordAsync, calls, name), null, null, _sources, isRekeyed: true);
+        return new KStream<TNewKey, TNewValue>(_builder, AddAsyncStep(MapRecordAsync, calls, name), null, null, _sources, isRekeyed: true);
     }
 
-    private NodeDefinition Call<TNewKey, TNewValue>(
+    private NodeDefinition AddAsyncStep<TNewKey, TNewValue>(
         Func<Record<TKey, TValue>, CancellationToken, Task<Record<TNewKey, TNewValue>>> call, AsyncCalls? calls, string? name)
     {
         var options = calls ?? new AsyncCalls();
         options.Check();
-        return Add(_builder.NameOf(name, "KSTREAM-ASYNC-"), () => new AsyncStep<TKey, TValue, TNewKey, TNewValue>(call, options, Keys));
+        return AddProcessor(_builder.ResolveName(name, "KSTREAM-ASYNC-"), () => new AsyncStep<TKey, TValue, TNewKey, TNewValue>(call, options, Keys));
     }
 }

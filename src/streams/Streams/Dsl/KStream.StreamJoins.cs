@@ -6,20 +6,20 @@ namespace Milena.Streams;
 public sealed partial class KStream<TKey, TValue>
 {
     /// <summary>The repartitioned stream that the joins of this stream share; null until a join needs it.</summary>
-    private ForJoins? _forJoins;
+    private ForJoins? _sharedRepartition;
 
     /// <summary>Pairs of records of both streams with equal keys and about the same time.</summary>
     /// <param name="name">The prefix for the names of the steps and repartition topics.</param>
     public KStream<TKey, TResult> Join<TOther, TResult>(
         KStream<TKey, TOther> other, Func<TValue, TOther, TResult> join, JoinWindows windows, StreamJoined<TKey, TValue, TOther>? stores = null,
         string? name = null) =>
-        JoinStream(other, (_, value, partner) => join(value, partner), windows, JoinKind.Inner, stores, name);
+        AddStreamJoin(other, (_, value, partner) => join(value, partner), windows, JoinKind.Inner, stores, name);
 
     /// <inheritdoc cref="Join{TOther, TResult}(KStream{TKey, TOther}, Func{TValue, TOther, TResult}, JoinWindows, StreamJoined{TKey, TValue, TOther}, string)"/>
     public KStream<TKey, TResult> Join<TOther, TResult>(
         KStream<TKey, TOther> other, Func<TKey, TValue, TOther, TResult> join, JoinWindows windows, StreamJoined<TKey, TValue, TOther>? stores = null,
         string? name = null) =>
-        JoinStream(other, join, windows, JoinKind.Inner, stores, name);
+        AddStreamJoin(other, join, windows, JoinKind.Inner, stores, name);
 
     /// <summary>
     /// As
@@ -29,13 +29,13 @@ public sealed partial class KStream<TKey, TValue>
     public KStream<TKey, TResult> LeftJoin<TOther, TResult>(
         KStream<TKey, TOther> other, Func<TValue, TOther?, TResult> join, JoinWindows windows, StreamJoined<TKey, TValue, TOther>? stores = null,
         string? name = null) =>
-        JoinStream(other, (_, value, partner) => join(value, partner), windows, JoinKind.Left, stores, name);
+        AddStreamJoin(other, (_, value, partner) => join(value, partner), windows, JoinKind.Left, stores, name);
 
     /// <inheritdoc cref="LeftJoin{TOther, TResult}(KStream{TKey, TOther}, Func{TValue, TOther, TResult}, JoinWindows, StreamJoined{TKey, TValue, TOther}, string)"/>
     public KStream<TKey, TResult> LeftJoin<TOther, TResult>(
         KStream<TKey, TOther> other, Func<TKey, TValue, TOther?, TResult> join, JoinWindows windows,
         StreamJoined<TKey, TValue, TOther>? stores = null, string? name = null) =>
-        JoinStream(other, join, windows, JoinKind.Left, stores, name);
+        AddStreamJoin(other, join, windows, JoinKind.Left, stores, name);
 
     /// <summary>
     /// As
@@ -45,15 +45,15 @@ public sealed partial class KStream<TKey, TValue>
     public KStream<TKey, TResult> OuterJoin<TOther, TResult>(
         KStream<TKey, TOther> other, Func<TValue?, TOther?, TResult> join, JoinWindows windows, StreamJoined<TKey, TValue, TOther>? stores = null,
         string? name = null) =>
-        JoinStream(other, (_, value, partner) => join(value, partner), windows, JoinKind.Outer, stores, name);
+        AddStreamJoin(other, (_, value, partner) => join(value, partner), windows, JoinKind.Outer, stores, name);
 
     /// <inheritdoc cref="OuterJoin{TOther, TResult}(KStream{TKey, TOther}, Func{TValue, TOther, TResult}, JoinWindows, StreamJoined{TKey, TValue, TOther}, string)"/>
     public KStream<TKey, TResult> OuterJoin<TOther, TResult>(
         KStream<TKey, TOther> other, Func<TKey, TValue?, TOther?, TResult> join, JoinWindows windows,
         StreamJoined<TKey, TValue, TOther>? stores = null, string? name = null) =>
-        JoinStream(other, join, windows, JoinKind.Outer, stores, name);
+        AddStreamJoin(other, join, windows, JoinKind.Outer, stores, name);
 
-    private KStream<TKey, TResult> JoinStream<TOther, TResult>(
+    private KStream<TKey, TResult> AddStreamJoin<TOther, TResult>(
         KStream<TKey, TOther> other, Func<TKey, TValue, TOther, TResult> join, JoinWindows windows, JoinKind kind,
         StreamJoined<TKey, TValue, TOther>? options, string? name)
     {
@@ -75,8 +75,8 @@ public sealed partial class KStream<TKey, TValue>
 
         var leftName = name is null ? null : name + "-left";
         var rightName = name is null ? null : name + "-right";
-        var left = ByKey(leftName, keys, values, keepsKeyless: isLeft);
-        var right = other.ByKey(rightName, keys, otherValues, keepsKeyless: isLeft);
+        var left = RepartitionForJoin(leftName, keys, values, keepsKeyless: isLeft);
+        var right = other.RepartitionForJoin(rightName, keys, otherValues, keepsKeyless: isLeft);
         var sources = left._sources.Union(right._sources);
         _builder.Topology.Copartition(sources);
 
@@ -97,27 +97,27 @@ public sealed partial class KStream<TKey, TValue>
             (key, partner, value) => join(key, value, partner));
 
         var topology = _builder.Topology;
-        var thisWindow = left.Add(names.ThisWindow, () => new JoinWindow<TKey, TValue>(names.ThisStore));
-        var otherWindow = right.Add(names.OtherWindow, CreateOtherWindow);
+        var thisWindow = left.AddProcessor(names.ThisWindow, () => new JoinWindow<TKey, TValue>(names.ThisStore));
+        var otherWindow = right.AddProcessor(names.OtherWindow, CreateOtherWindow);
         var thisSide = topology.Add(new ProcessorDefinition(names.ThisSide, CreateThisSide), thisWindow);
         var otherSide = topology.Add(new ProcessorDefinition(names.OtherSide, CreateOtherSide), otherWindow);
         var merged = topology.Add(
             new ProcessorDefinition(names.Merge, () => new PassThrough<TKey, TResult>()), thisSide, otherSide);
 
-        topology.AddStore(JoinStores.Window(names.ThisStore, windows, keys, values, options), thisWindow, otherSide);
+        topology.AddStore(JoinStores.DefineWindowStore(names.ThisStore, windows, keys, values, options), thisWindow, otherSide);
         if (hasOneStore)
         {
             topology.Connect([thisSide], [names.ThisStore]);
         }
         else
         {
-            var otherStore = JoinStores.Window(names.OtherStore, windows, keys, otherValues, options);
+            var otherStore = JoinStores.DefineWindowStore(names.OtherStore, windows, keys, otherValues, options);
             topology.AddStore(otherStore, otherWindow, thisSide);
         }
 
         if (unmatchedStore is not null)
         {
-            topology.AddStore(JoinStores.Unmatched(unmatchedStore, keys, options), thisSide, otherSide);
+            topology.AddStore(JoinStores.DefineUnmatchedStore(unmatchedStore, keys, options), thisSide, otherSide);
         }
 
         return new KStream<TKey, TResult>(_builder, merged, keys, null, sources, isRekeyed: false);
@@ -158,28 +158,28 @@ public sealed partial class KStream<TKey, TValue>
 
     /// <summary>Repartitions the stream by key if its keys have changed. Joins without a name share one repartition topic.</summary>
     /// <param name="keepsKeyless">Whether the join takes records without a key too.</param>
-    private KStream<TKey, TValue> ByKey(string? name, ISerde<TKey> keys, ISerde<TValue> values, bool keepsKeyless)
+    private KStream<TKey, TValue> RepartitionForJoin(string? name, ISerde<TKey> keys, ISerde<TValue> values, bool keepsKeyless)
     {
         if (!_isRekeyed)
         {
             return this;
         }
 
-        if (name is null && _forJoins is not null)
+        if (name is null && _sharedRepartition is not null)
         {
             // Kafka Streams consumes three name indexes for another repartition here. Do the same, so that later generated names match.
             _builder.NewName("");
             _builder.NewName("");
             _builder.NewName("");
-            _forJoins.KeepsKeyless |= keepsKeyless;
-            return _forJoins.Stream;
+            _sharedRepartition.KeepsKeyless |= keepsKeyless;
+            return _sharedRepartition.Stream;
         }
 
         var shared = new ForJoins { KeepsKeyless = keepsKeyless };
-        shared.Stream = SendThrough(name ?? _node.Name, keys, values, keepsKeyless: () => shared.KeepsKeyless);
+        shared.Stream = AddRepartitionTopic(name ?? _node.Name, keys, values, keepsKeyless: () => shared.KeepsKeyless);
         if (name is null)
         {
-            _forJoins = shared;
+            _sharedRepartition = shared;
         }
 
         return shared.Stream;

@@ -32,26 +32,26 @@ public sealed partial class KStream<TKey, TValue>
 
     /// <summary>The records for which the condition holds.</summary>
     public KStream<TKey, TValue> Filter(Func<TKey, TValue, bool> predicate, string? name = null) =>
-        Same(_builder.NameOf(name, "KSTREAM-FILTER-"), () => new Filter<TKey, TValue>(predicate, keeps: true));
+        AddUnchangingStep(_builder.ResolveName(name, "KSTREAM-FILTER-"), () => new Filter<TKey, TValue>(predicate, keeps: true));
 
     /// <summary>The records for which the condition does not hold.</summary>
     public KStream<TKey, TValue> FilterNot(Func<TKey, TValue, bool> predicate, string? name = null) =>
-        Same(_builder.NameOf(name, "KSTREAM-FILTER-"), () => new Filter<TKey, TValue>(predicate, keeps: false));
+        AddUnchangingStep(_builder.ResolveName(name, "KSTREAM-FILTER-"), () => new Filter<TKey, TValue>(predicate, keeps: false));
 
     /// <summary>Calls an action for each record, and passes the record on.</summary>
     public KStream<TKey, TValue> Peek(Action<TKey, TValue> action, string? name = null) =>
-        Same(_builder.NameOf(name, "KSTREAM-PEEK-"), () => new Peek<TKey, TValue>(action));
+        AddUnchangingStep(_builder.ResolveName(name, "KSTREAM-PEEK-"), () => new Peek<TKey, TValue>(action));
 
     /// <summary>Calls an action for each record, and ends the stream.</summary>
     public void ForEach(Action<TKey, TValue> action, string? name = null) =>
-        Add(_builder.NameOf(name, "KSTREAM-FOREACH-"), () => new ForEach<TKey, TValue>(action));
+        AddProcessor(_builder.ResolveName(name, "KSTREAM-FOREACH-"), () => new ForEach<TKey, TValue>(action));
 
     /// <summary>Writes each record as a line of text, to the console where no writer is given.</summary>
     public void Print(TextWriter? writer = null, string? label = null, string? name = null)
     {
         var output = writer ?? Console.Out;
         var prefix = label ?? _node.Name;
-        Add(_builder.NameOf(name, "KSTREAM-PRINTER-"), () => new ForEach<TKey, TValue>((key, value) => output.WriteLine($"[{prefix}]: {key}, {value}")));
+        AddProcessor(_builder.ResolveName(name, "KSTREAM-PRINTER-"), () => new ForEach<TKey, TValue>((key, value) => output.WriteLine($"[{prefix}]: {key}, {value}")));
     }
 
     /// <summary>Changes the value of each record. The key stays, so nothing has to be repartitioned.</summary>
@@ -61,15 +61,15 @@ public sealed partial class KStream<TKey, TValue>
     /// <summary>Changes the value of each record, given its key too. The key stays, so nothing has to be repartitioned.</summary>
     public KStream<TKey, TNewValue> MapValues<TNewValue>(Func<TKey, TValue, TNewValue> map, string? name = null)
     {
-        var node = Add(_builder.NameOf(name, "KSTREAM-MAPVALUES-"), () => new MapValues<TKey, TValue, TNewValue>(map));
+        var node = AddProcessor(_builder.ResolveName(name, "KSTREAM-MAPVALUES-"), () => new MapValues<TKey, TValue, TNewValue>(map));
         return new(_builder, node, _keys, values: null, _sources, _isRekeyed);
     }
 
     /// <summary>Changes the keys of the records. A following grouping or join repartitions them first.</summary>
     public KStream<TNewKey, TValue> SelectKey<TNewKey>(Func<TKey, TValue, TNewKey> select, string? name = null)
     {
-        var nodeName = _builder.NameOf(name, "KSTREAM-KEY-SELECT-");
-        var node = Add(nodeName, () => new SelectKey<TKey, TValue, TNewKey>(select));
+        var nodeName = _builder.ResolveName(name, "KSTREAM-KEY-SELECT-");
+        var node = AddProcessor(nodeName, () => new SelectKey<TKey, TValue, TNewKey>(select));
         return new(_builder, node, keys: null, _values, _sources, isRekeyed: true);
     }
 
@@ -77,7 +77,7 @@ public sealed partial class KStream<TKey, TValue>
     public KStream<TNewKey, TNewValue> Map<TNewKey, TNewValue>(
         Func<TKey, TValue, (TNewKey Key, TNewValue Value)> map, string? name = null)
     {
-        var node = Add(_builder.NameOf(name, "KSTREAM-MAP-"), () => new Map<TKey, TValue, TNewKey, TNewValue>(map));
+        var node = AddProcessor(_builder.ResolveName(name, "KSTREAM-MAP-"), () => new Map<TKey, TValue, TNewKey, TNewValue>(map));
         return new(_builder, node, keys: null, values: null, _sources, isRekeyed: true);
     }
 
@@ -85,8 +85,8 @@ public sealed partial class KStream<TKey, TValue>
     public KStream<TNewKey, TNewValue> FlatMap<TNewKey, TNewValue>(
         Func<TKey, TValue, IEnumerable<(TNewKey Key, TNewValue Value)>> map, string? name = null)
     {
-        var nodeName = _builder.NameOf(name, "KSTREAM-FLATMAP-");
-        var node = Add(nodeName, () => new FlatMap<TKey, TValue, TNewKey, TNewValue>(map));
+        var nodeName = _builder.ResolveName(name, "KSTREAM-FLATMAP-");
+        var node = AddProcessor(nodeName, () => new FlatMap<TKey, TValue, TNewKey, TNewValue>(map));
         return new(_builder, node, keys: null, values: null, _sources, isRekeyed: true);
     }
 
@@ -98,15 +98,15 @@ public sealed partial class KStream<TKey, TValue>
     public KStream<TKey, TNewValue> FlatMapValues<TNewValue>(
         Func<TKey, TValue, IEnumerable<TNewValue>> map, string? name = null)
     {
-        var nodeName = _builder.NameOf(name, "KSTREAM-FLATMAPVALUES-");
-        var node = Add(nodeName, () => new FlatMapValues<TKey, TValue, TNewValue>(map));
+        var nodeName = _builder.ResolveName(name, "KSTREAM-FLATMAPVALUES-");
+        var node = AddProcessor(nodeName, () => new FlatMapValues<TKey, TValue, TNewValue>(map));
         return new(_builder, node, _keys, values: null, _sources, _isRekeyed);
     }
 
     /// <summary>The records of both streams.</summary>
     public KStream<TKey, TValue> Merge(KStream<TKey, TValue> other, string? name = null)
     {
-        var nodeName = _builder.NameOf(name, "KSTREAM-MERGE-");
+        var nodeName = _builder.ResolveName(name, "KSTREAM-MERGE-");
         var merge = new ProcessorDefinition(nodeName, () => new PassThrough<TKey, TValue>());
         var node = _builder.Topology.Add(merge, _node, other._node);
         var isRekeyed = _isRekeyed || other._isRekeyed;
@@ -117,7 +117,7 @@ public sealed partial class KStream<TKey, TValue>
     public BranchedKStream<TKey, TValue> Split(string? name = null)
     {
         var conditions = new List<Func<TKey, TValue, bool>?>();
-        var splitter = Add(_builder.NameOf(name, "KSTREAM-BRANCH-"), () => new Branch<TKey, TValue>(conditions));
+        var splitter = AddProcessor(_builder.ResolveName(name, "KSTREAM-BRANCH-"), () => new Branch<TKey, TValue>(conditions));
         return new BranchedKStream<TKey, TValue>(conditions, (suffix, condition) =>
         {
             conditions.Add(condition);
@@ -133,7 +133,7 @@ public sealed partial class KStream<TKey, TValue>
         string topic, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, StreamPartitioner<TKey, TValue>? partitioner = null,
         string? name = null)
     {
-        var sinkName = _builder.NameOf(name, "KSTREAM-SINK-");
+        var sinkName = _builder.ResolveName(name, "KSTREAM-SINK-");
         var sink = new SinkDefinition<TKey, TValue>(sinkName, topic, null, keys ?? Keys, values ?? Values, partitioner);
         _builder.Topology.Add(sink, _node);
     }
@@ -143,7 +143,7 @@ public sealed partial class KStream<TKey, TValue>
         Func<Record<TKey, TValue>, string> topicOf, ISerde<TKey>? keys = null, ISerde<TValue>? values = null,
         StreamPartitioner<TKey, TValue>? partitioner = null, string? name = null)
     {
-        var sinkName = _builder.NameOf(name, "KSTREAM-SINK-");
+        var sinkName = _builder.ResolveName(name, "KSTREAM-SINK-");
         var sink = new SinkDefinition<TKey, TValue>(sinkName, null, topicOf, keys ?? Keys, values ?? Values, partitioner);
         _builder.Topology.Add(sink, _node);
     }
@@ -153,16 +153,16 @@ public sealed partial class KStream<TKey, TValue>
     public KStream<TKey, TValue> Repartition(
         int? partitions = null, ISerde<TKey>? keys = null, ISerde<TValue>? values = null, StreamPartitioner<TKey, TValue>? partitioner = null,
         string? name = null) =>
-        SendThrough(name ?? _builder.NewName("KSTREAM-REPARTITION-"), keys ?? Keys, values ?? Values, partitions, partitioner);
+        AddRepartitionTopic(name ?? _builder.NewName("KSTREAM-REPARTITION-"), keys ?? Keys, values ?? Values, partitions, partitioner);
 
     /// <summary>The last value of each key.</summary>
     public KTable<TKey, TValue> ToTable(Materialized<TKey, TValue>? store = null, string? name = null)
     {
-        var tableName = _builder.NameOf(name, "KSTREAM-TOTABLE-");
+        var tableName = _builder.ResolveName(name, "KSTREAM-TOTABLE-");
         var storeName = store?.Name ?? _builder.NewStoreName("KSTREAM-TOTABLE-");
         var keys = store?.Keys ?? Keys;
         var values = store?.Values ?? Values;
-        var partitioned = _isRekeyed ? SendThrough(tableName, keys, values) : this;
+        var partitioned = _isRekeyed ? AddRepartitionTopic(tableName, keys, values) : this;
         return _builder.AddTable(tableName, partitioned._node, storeName, store, keys, values, partitioned._sources);
     }
 
@@ -183,7 +183,7 @@ public sealed partial class KStream<TKey, TValue>
     public KStream<TNewKey, TNewValue> Process<TNewKey, TNewValue>(
         Func<Processor<TKey, TValue, TNewKey, TNewValue>> create, IReadOnlyList<string>? stores = null, string? name = null)
     {
-        var node = Add(name ?? _builder.NewName("KSTREAM-PROCESSOR-"), () => new ProcessorNode<TKey, TValue, TNewKey, TNewValue>(create()));
+        var node = AddProcessor(name ?? _builder.NewName("KSTREAM-PROCESSOR-"), () => new ProcessorNode<TKey, TValue, TNewKey, TNewValue>(create()));
         _builder.Topology.Connect([node], stores ?? []);
         return new KStream<TNewKey, TNewValue>(_builder, node, null, null, _sources, isRekeyed: true);
     }
@@ -192,23 +192,23 @@ public sealed partial class KStream<TKey, TValue>
     public KStream<TKey, TNewValue> ProcessValues<TNewValue>(
         Func<Processor<TKey, TValue, TKey, TNewValue>> create, IReadOnlyList<string>? stores = null, string? name = null)
     {
-        var node = Add(name ?? _builder.NewName("KSTREAM-PROCESSVALUES-"), () => new ProcessorNode<TKey, TValue, TKey, TNewValue>(create()));
+        var node = AddProcessor(name ?? _builder.NewName("KSTREAM-PROCESSVALUES-"), () => new ProcessorNode<TKey, TValue, TKey, TNewValue>(create()));
         _builder.Topology.Connect([node], stores ?? []);
         return new KStream<TKey, TNewValue>(_builder, node, _keys, null, _sources, _isRekeyed);
     }
 
-    internal (NodeDefinition Node, ImmutableHashSet<string> Sources) Grouped(string topicPrefix, ISerde<TKey> keys, ISerde<TValue> values)
+    internal (NodeDefinition Node, ImmutableHashSet<string> Sources) RepartitionForGrouping(string topicPrefix, ISerde<TKey> keys, ISerde<TValue> values)
     {
-        var partitioned = _isRekeyed ? SendThrough(topicPrefix, keys, values) : this;
+        var partitioned = _isRekeyed ? AddRepartitionTopic(topicPrefix, keys, values) : this;
         return (partitioned._node, partitioned._sources);
     }
 
-    private NodeDefinition Add(string name, Func<Node> create) => _builder.Topology.Add(new ProcessorDefinition(name, create), _node);
+    private NodeDefinition AddProcessor(string name, Func<Node> create) => _builder.Topology.Add(new ProcessorDefinition(name, create), _node);
 
-    private KStream<TKey, TValue> Same(string name, Func<Node> create) => new(_builder, Add(name, create), _keys, _values, _sources, _isRekeyed);
+    private KStream<TKey, TValue> AddUnchangingStep(string name, Func<Node> create) => new(_builder, AddProcessor(name, create), _keys, _values, _sources, _isRekeyed);
 
     /// <param name="keepsKeyless">Whether the following steps also accept records without a key.</param>
-    private KStream<TKey, TValue> SendThrough(
+    private KStream<TKey, TValue> AddRepartitionTopic(
         string prefix, ISerde<TKey> keys, ISerde<TValue> values, int? partitions = null, StreamPartitioner<TKey, TValue>? partitioner = null,
         Func<bool>? keepsKeyless = null)
     {
@@ -217,7 +217,7 @@ public sealed partial class KStream<TKey, TValue>
         var sinkName = _builder.NewName("KSTREAM-SINK-");
         var filterName = _builder.NewName("KSTREAM-FILTER-");
         var sourceName = _builder.NewName("KSTREAM-SOURCE-");
-        if (!IsGenerated(prefix))
+        if (!IsGeneratedName(prefix))
         {
             sinkName = topic + "-sink";
             filterName = topic + "-filter";
@@ -225,14 +225,14 @@ public sealed partial class KStream<TKey, TValue>
         }
 
         _builder.Topology.AddInternalTopic(topic, partitions);
-        var keyFilter = Add(filterName, () => keepsKeyless?.Invoke() == true ? new PassThrough<TKey, TValue>() : new WithKeys<TKey, TValue>());
+        var keyFilter = AddProcessor(filterName, () => keepsKeyless?.Invoke() == true ? new PassThrough<TKey, TValue>() : new WithKeys<TKey, TValue>());
         _builder.Topology.Add(new SinkDefinition<TKey, TValue>(sinkName, topic, null, keys, values, partitioner), keyFilter);
         var repartitionSource = _builder.Topology.Add(new SourceDefinition<TKey, TValue>(sourceName, [topic], null, keys, values, null));
         return new KStream<TKey, TValue>(_builder, repartitionSource, keys, values, [repartitionSource.Name], isRekeyed: false);
     }
 
     /// <summary>Whether a name has the form <c>KSTREAM-…-0000000001</c>.</summary>
-    private static bool IsGenerated(string name)
+    private static bool IsGeneratedName(string name)
     {
         const string Prefix = "KSTREAM";
         const int IndexDigits = 10;

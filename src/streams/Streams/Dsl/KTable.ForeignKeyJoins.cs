@@ -11,13 +11,13 @@ public sealed partial class KTable<TKey, TValue>
     public KTable<TKey, TResult> Join<TOtherKey, TOther, TResult>(
         KTable<TOtherKey, TOther> other, Func<TValue, TOtherKey?> foreignKey, Func<TValue, TOther, TResult> join,
         Materialized<TKey, TResult>? store = null, string? name = null) =>
-        JoinForeign(other, (_, value) => foreignKey(value), join, isLeft: false, store, name);
+        AddForeignKeyJoin(other, (_, value) => foreignKey(value), join, isLeft: false, store, name);
 
     /// <inheritdoc cref="Join{TOtherKey, TOther, TResult}(KTable{TOtherKey, TOther}, Func{TValue, TOtherKey}, Func{TValue, TOther, TResult}, Materialized{TKey, TResult}, string)"/>
     public KTable<TKey, TResult> Join<TOtherKey, TOther, TResult>(
         KTable<TOtherKey, TOther> other, Func<TKey, TValue, TOtherKey?> foreignKey, Func<TValue, TOther, TResult> join,
         Materialized<TKey, TResult>? store = null, string? name = null) =>
-        JoinForeign(other, foreignKey, join, isLeft: false, store, name);
+        AddForeignKeyJoin(other, foreignKey, join, isLeft: false, store, name);
 
     /// <summary>All entries, with the value of the entry of another table that they refer to, or its type's default.</summary>
     /// <inheritdoc cref="Join{TOtherKey, TOther, TResult}(KTable{TOtherKey, TOther}, Func{TValue, TOtherKey}, Func{TValue, TOther, TResult}, Materialized{TKey, TResult}, string)"
@@ -25,19 +25,19 @@ public sealed partial class KTable<TKey, TValue>
     public KTable<TKey, TResult> LeftJoin<TOtherKey, TOther, TResult>(
         KTable<TOtherKey, TOther> other, Func<TValue, TOtherKey?> foreignKey, Func<TValue, TOther?, TResult> join,
         Materialized<TKey, TResult>? store = null, string? name = null) =>
-        JoinForeign(other, (_, value) => foreignKey(value), join, isLeft: true, store, name);
+        AddForeignKeyJoin(other, (_, value) => foreignKey(value), join, isLeft: true, store, name);
 
     /// <inheritdoc cref="LeftJoin{TOtherKey, TOther, TResult}(KTable{TOtherKey, TOther}, Func{TValue, TOtherKey}, Func{TValue, TOther, TResult}, Materialized{TKey, TResult}, string)"/>
     public KTable<TKey, TResult> LeftJoin<TOtherKey, TOther, TResult>(
         KTable<TOtherKey, TOther> other, Func<TKey, TValue, TOtherKey?> foreignKey, Func<TValue, TOther?, TResult> join,
         Materialized<TKey, TResult>? store = null, string? name = null) =>
-        JoinForeign(other, foreignKey, join, isLeft: true, store, name);
+        AddForeignKeyJoin(other, foreignKey, join, isLeft: true, store, name);
 
     /// <remarks>
     /// Each entry sends a subscription with its foreign key to the other table's task. That task stores it, and responds with the value at once and
     /// after each change. So each of the two internal topics is keyed like the table that reads it.
     /// </remarks>
-    private KTable<TKey, TResult> JoinForeign<TOtherKey, TOther, TResult>(
+    private KTable<TKey, TResult> AddForeignKeyJoin<TOtherKey, TOther, TResult>(
         KTable<TOtherKey, TOther> other, Func<TKey, TValue, TOtherKey?> foreignKey, Func<TValue, TOther, TResult> join, bool isLeft,
         Materialized<TKey, TResult>? store, string? name)
     {
@@ -57,9 +57,9 @@ public sealed partial class KTable<TKey, TValue>
         var subscriptionSerde = new SubscriptionSerde<TKey>(keys, subscriptionTopic + "-pk");
         topology.AddInternalTopic(subscriptionTopic, null);
         var senders = new ConditionalWeakTable<TaskContext, ForeignKeySend<TKey, TValue, TOtherKey>>();
-        bool TryResubscribe(TaskContext context, Record<TKey, TValue> entry) => senders.TryGetValue(context, out var sender) && sender.AskAgain(entry);
+        bool TryResubscribe(TaskContext context, Record<TKey, TValue> entry) => senders.TryGetValue(context, out var sender) && sender.TryResubscribe(entry);
 
-        var subscriptionSender = Add(
+        var subscriptionSender = AddProcessor(
             CreateName("-subscription-registration-processor", Prefix + "SUBSCRIPTION-REGISTRATION-"),
             () => new ForeignKeySend<TKey, TValue, TOtherKey>(foreignKey, serdes, isLeft, senders));
         topology.Add(new SinkDefinition<TOtherKey, ForeignKeySubscription<TKey>>(CreateName("-subscription-registration-sink", "KTABLE-SINK-"), subscriptionTopic,
@@ -80,9 +80,9 @@ public sealed partial class KTable<TKey, TValue>
                 CreateName("-subscription-join-foreign", Prefix + "SUBSCRIPTION-PROCESSOR-"),
                 () => new ForeignKeyResponder<TKey, TOtherKey, TOther>(other.View.CreateGetter())),
             subscriptionReceiver);
-        var changeNotifier = other.Add(CreateName("-foreign-join-subscription", Prefix + "SUBSCRIPTION-PROCESSOR-"),
+        var changeNotifier = other.AddProcessor(CreateName("-foreign-join-subscription", Prefix + "SUBSCRIPTION-PROCESSOR-"),
             () => new ForeignKeyChange<TKey, TOtherKey, TOther>(CreateSubscribers()));
-        topology.AddStore(JoinStores.Subscribers(subscriberStore, subscriptionSerde), subscriptionReceiver, changeNotifier);
+        topology.AddStore(JoinStores.DefineSubscriptionStore(subscriberStore, subscriptionSerde), subscriptionReceiver, changeNotifier);
         topology.Connect([responder], other.View.Stores);
 
         // 3. The responses return to this table's task, which joins them with its current values.

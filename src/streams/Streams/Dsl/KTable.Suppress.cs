@@ -7,14 +7,14 @@ public sealed partial class KTable<TKey, TValue>
     /// <exception cref="StreamsException">The suppression waits for windows to close, but the table has no windows.</exception>
     public KTable<TKey, TValue> Suppress(Suppressed suppressed, string? name = null)
     {
-        var wait = suppressed.Limit ?? WindowsCloseAfter();
+        var wait = suppressed.Limit ?? GetWindowCloseDelay();
         // Unlike other steps, a named suppression consumes no name indexes.
         var nodeName = name ?? _builder.NewName("KTABLE-SUPPRESS-");
         var storeName = name is null ? _builder.NewStoreName("KTABLE-SUPPRESS-") : name + "-store";
         var defaultWhenFull = suppressed.UntilClose ? BufferFullStrategy.ShutDown : BufferFullStrategy.EmitEarly;
         var config = suppressed.Buffer with { WhenFull = suppressed.Buffer.WhenFull ?? defaultWhenFull };
         View.EnableOldValues(evenIfStored: true);
-        var node = Add(nodeName, () => new Suppress<TKey, TValue>(storeName, suppressed, config, Milliseconds.Of(wait)));
+        var node = AddProcessor(nodeName, () => new Suppress<TKey, TValue>(storeName, suppressed, config, Milliseconds.Of(wait)));
         var keys = _keys ?? _builder.Serdes.For<TKey>();
         var values = _values ?? _builder.Serdes.For<TValue>();
         var definition = new StoreDefinition<SuppressBuffer<TKey, TValue>>(storeName, (bufferName, context, changelog) =>
@@ -31,9 +31,9 @@ public sealed partial class KTable<TKey, TValue>
         return new KTable<TKey, TValue>(_builder, node, new SuppressedView<TKey, TValue>(View, storeName), _keys, _values, _sources);
     }
 
-    private TimeSpan WindowsCloseAfter()
+    private TimeSpan GetWindowCloseDelay()
     {
-        if (!typeof(IWindowed).IsAssignableFrom(typeof(TKey)) || WindowClose.After(_builder.Topology, _node) is not { } time)
+        if (!typeof(IWindowed).IsAssignableFrom(typeof(TKey)) || WindowClose.FindCloseDelay(_builder.Topology, _node) is not { } time)
         {
             throw new StreamsException($"The table {_node.Name} has no windows that close. {nameof(Suppressed.UntilTimeLimit)} is for all tables.");
         }

@@ -44,12 +44,12 @@ public sealed partial class KTable<TKey, TValue>
     /// <summary>Changes the value of each entry. Without a named store, the function runs again whenever a later step needs the value.</summary>
     public KTable<TKey, TNewValue> MapValues<TNewValue>(
         Func<TKey, TValue, TNewValue> map, Materialized<TKey, TNewValue>? store = null, string? name = null) =>
-        Derive("KTABLE-MAPVALUES-", (key, value) => Maybe.Of(map(key, value)), store, name, skipsRedundantTombstones: false, null);
+        DeriveTable("KTABLE-MAPVALUES-", (key, value) => Maybe.Of(map(key, value)), store, name, skipsRedundantTombstones: false, null);
 
     /// <summary>The table's changes as a stream. A record without a value is a deletion.</summary>
     public KStream<TKey, TValue> ToStream(string? name = null)
     {
-        var node = Add(_builder.NameOf(name, "KTABLE-TOSTREAM-"), () => new TableToStream<TKey, TValue>());
+        var node = AddProcessor(_builder.ResolveName(name, "KTABLE-TOSTREAM-"), () => new TableToStream<TKey, TValue>());
         return new(_builder, node, _keys, _values, _sources, isRekeyed: false);
     }
 
@@ -63,7 +63,7 @@ public sealed partial class KTable<TKey, TValue>
         Func<TKey, TValue, (TNewKey Key, TNewValue Value)> select, ISerde<TNewKey>? keys = null,
         ISerde<TNewValue>? values = null, string? name = null)
     {
-        var node = Add(_builder.NameOf(name, "KTABLE-SELECT-"), () => new TableGroup<TKey, TValue, TNewKey, TNewValue>(select));
+        var node = AddProcessor(_builder.ResolveName(name, "KTABLE-SELECT-"), () => new TableGroup<TKey, TValue, TNewKey, TNewValue>(select));
         View.EnableOldValues(evenIfStored: true);
         return new KGroupedTable<TNewKey, TNewValue>(
             _builder, node, keys ?? _builder.Serdes.For<TNewKey>(), values ?? _builder.Serdes.For<TNewValue>(), name);
@@ -84,19 +84,19 @@ public sealed partial class KTable<TKey, TValue>
         KTable<TKey, TOther> other, Func<TValue?, TOther?, TResult> join, Materialized<TKey, TResult>? store = null, string? name = null) =>
         Join(other, join, JoinKind.Outer, store, name);
 
-    private NodeDefinition Add(string name, Func<Node> create) => _builder.Topology.Add(new ProcessorDefinition(name, create), _node);
+    private NodeDefinition AddProcessor(string name, Func<Node> create) => _builder.Topology.Add(new ProcessorDefinition(name, create), _node);
 
     private KTable<TKey, TValue> Filter(Func<TKey, TValue, bool> predicate, bool keepsMatches, Materialized<TKey, TValue>? store, string? name)
     {
         // Ask for old values if they are available, so that no deletion is emitted for an entry that never passed the filter.
         View.EnableOldValues(evenIfStored: false);
-        return Derive("KTABLE-FILTER-", ApplyFilter, store, name, skipsRedundantTombstones: !View.IsVersioned, _values);
+        return DeriveTable("KTABLE-FILTER-", ApplyFilter, store, name, skipsRedundantTombstones: !View.IsVersioned, _values);
 
         Maybe<TValue> ApplyFilter(TKey key, TValue value) =>
             predicate(key, value) == keepsMatches ? new Maybe<TValue>(value) : default;
     }
 
-    private KTable<TKey, TNewValue> Derive<TNewValue>(
+    private KTable<TKey, TNewValue> DeriveTable<TNewValue>(
         string prefix, Func<TKey, TValue, Maybe<TNewValue>> derive, Materialized<TKey, TNewValue>? store, string? name, bool skipsRedundantTombstones,
         ISerde<TNewValue>? values)
     {
@@ -113,17 +113,17 @@ public sealed partial class KTable<TKey, TValue>
             view.EnableOldValues(evenIfStored: false);
         }
 
-        var node = Add(_builder.NameOf(name, prefix), () => new TableDerive<TKey, TValue, TNewValue>(view, derive, storeName, skipsRedundantTombstones));
-        AddStore(store, node, values);
+        var node = AddProcessor(_builder.ResolveName(name, prefix), () => new TableDerive<TKey, TValue, TNewValue>(view, derive, storeName, skipsRedundantTombstones));
+        AddStoreIfNamed(store, node, values);
         return new KTable<TKey, TNewValue>(_builder, node, view, store?.Keys ?? _keys, store?.Values ?? values, _sources);
     }
 
-    private void AddStore<TNewValue>(Materialized<TKey, TNewValue>? store, NodeDefinition node, ISerde<TNewValue>? values)
+    private void AddStoreIfNamed<TNewValue>(Materialized<TKey, TNewValue>? store, NodeDefinition node, ISerde<TNewValue>? values)
     {
         if (store?.Name is { } name)
         {
             _builder.Topology.AddStore(
-                Stores.KeyValue(name, _keys ?? _builder.Serdes.For<TKey>(), values ?? _builder.Serdes.For<TNewValue>(), store), node);
+                Stores.DefineKeyValueStore(name, _keys ?? _builder.Serdes.For<TKey>(), values ?? _builder.Serdes.For<TNewValue>(), store), node);
         }
     }
 
@@ -136,7 +136,7 @@ public sealed partial class KTable<TKey, TValue>
         }
 
         var storeName = store?.Name;
-        var mergeName = _builder.NameOf(name, "KTABLE-MERGE-");
+        var mergeName = _builder.ResolveName(name, "KTABLE-MERGE-");
         if (kind != JoinKind.Inner)
         {
             View.EnableOldValues(evenIfStored: true);
@@ -163,15 +163,15 @@ public sealed partial class KTable<TKey, TValue>
 
         var thisName = _builder.DeriveName(name, "-join-this", "KTABLE-JOINTHIS-");
         var otherName = _builder.DeriveName(name, "-join-other", "KTABLE-JOINOTHER-");
-        var thisSide = Add(
+        var thisSide = AddProcessor(
             thisName, () => new TableJoinSide<TKey, TValue, TOther, TResult>(view, other.View.CreateGetter(), kind, isThis: true, JoinValues));
-        var otherSide = other.Add(otherName, () => new TableJoinSide<TKey, TOther, TValue, TResult>(view, View.CreateGetter(), kind, isThis: false,
+        var otherSide = other.AddProcessor(otherName, () => new TableJoinSide<TKey, TOther, TValue, TResult>(view, View.CreateGetter(), kind, isThis: false,
             (key, partner, value) => JoinValues(key, value, partner)));
         _builder.Topology.Connect([thisSide], other.View.Stores);
         _builder.Topology.Connect([otherSide], View.Stores);
         var node = _builder.Topology.Add(
             new ProcessorDefinition(mergeName, () => new TableJoinMerge<TKey, TResult>(view, storeName)), thisSide, otherSide);
-        AddStore(store, node, values: null);
+        AddStoreIfNamed(store, node, values: null);
         var sources = _sources.Union(other._sources);
         _builder.Topology.Copartition(sources);
         return new KTable<TKey, TResult>(_builder, node, view, store?.Keys ?? _keys, store?.Values, sources);

@@ -21,11 +21,11 @@ public abstract class SerdeSource
     public abstract ISerde<T> For<T>();
 
     /// <returns>Null if <see cref="Serdes"/> has none.</returns>
-    private protected static ISerde<T>? BuiltIn<T>() => Known<T>.Serde;
+    private protected static ISerde<T>? FindBuiltInSerde<T>() => Known<T>.Serde;
 
     private sealed class JsonSource(JsonSerializerOptions options) : SerdeSource
     {
-        public override ISerde<T> For<T>() => BuiltIn<T>() ?? new JsonSerde<T>(options);
+        public override ISerde<T> For<T>() => FindBuiltInSerde<T>() ?? new JsonSerde<T>(options);
     }
 
     private sealed class ClientSource(ISerdeSource source) : SerdeSource
@@ -34,7 +34,7 @@ public abstract class SerdeSource
         {
             try
             {
-                return BuiltIn<T>() ?? source.For<T>();
+                return FindBuiltInSerde<T>() ?? source.For<T>();
             }
             catch (NotSupportedException)
             {
@@ -45,9 +45,9 @@ public abstract class SerdeSource
 
     private static class Known<T>
     {
-        public static ISerde<T>? Serde { get; } = Find();
+        public static ISerde<T>? Serde { get; } = FindSerde();
 
-        private static ISerde<T>? Find()
+        private static ISerde<T>? FindSerde()
         {
             if (Nullable.GetUnderlyingType(typeof(T)) is { } underlying)
             {

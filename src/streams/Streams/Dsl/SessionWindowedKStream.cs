@@ -34,7 +34,7 @@ public sealed class SessionWindowedKStream<TKey, TValue>
     public KTable<Windowed<TKey>, TResult> Aggregate<TResult>(
         Func<TResult> initial, Func<TKey, TValue, TResult, TResult> add, Func<TKey, TResult, TResult, TResult> merge,
         Materialized<TKey, TResult>? store = null, string? name = null) =>
-        Build(
+        BuildTable(
             "KSTREAM-AGGREGATE-",
             store,
             name,
@@ -47,7 +47,7 @@ public sealed class SessionWindowedKStream<TKey, TValue>
     public KTable<Windowed<TKey>, TValue> Reduce(
         Func<TValue, TValue, TValue> combine, Materialized<TKey, TValue>? store = null, string? name = null)
     {
-        return Build(
+        return BuildTable(
             "KSTREAM-REDUCE-",
             store,
             name,
@@ -60,7 +60,7 @@ public sealed class SessionWindowedKStream<TKey, TValue>
             aggregate.Has ? combine(aggregate.Value, value) : value;
     }
 
-    private KTable<Windowed<TKey>, TResult> Build<TResult>(
+    private KTable<Windowed<TKey>, TResult> BuildTable<TResult>(
         string prefix,
         Materialized<TKey, TResult>? store,
         string? name,
@@ -73,8 +73,8 @@ public sealed class SessionWindowedKStream<TKey, TValue>
         var view = new SessionView<TKey, TResult>(storeName);
         var keys = store?.Keys ?? _group.SerdesInUse.Keys;
         var aggregation = new SessionAggregation<TKey, TValue, TResult>(view, storeName, _emit, initial, add, merge);
-        return _group.Build(
-            _builder.NameOf(name, prefix),
+        return _group.BuildTable(
+            _builder.ResolveName(name, prefix),
             SessionStores.Describe(storeName, _windows, keys, values, store, _emit),
             () => new SessionAggregate<TKey, TValue, TResult>(aggregation, _windows),
             view,

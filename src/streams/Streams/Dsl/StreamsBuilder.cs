@@ -10,7 +10,7 @@ namespace Milena.Streams;
 /// <param name="serdes">Formats for keys and values for which none is named; null for <see cref="SerdeSource.Default"/>.</param>
 public sealed class StreamsBuilder(SerdeSource? serdes = null)
 {
-    private int _names;
+    private int _nextNameIndex;
 
     internal Topology Topology { get; } = new();
 
@@ -58,7 +58,7 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
         {
             OffsetReset = offsetReset
         });
-        return AddTable(NameOf(name, "KTABLE-SOURCE-"), source, storeName, store, keys, values, [source.Name]);
+        return AddTable(ResolveName(name, "KTABLE-SOURCE-"), source, storeName, store, keys, values, [source.Name]);
     }
 
     /// <summary>A topic as a global table. Each instance of the application has a full copy, so it can be joined by any key.</summary>
@@ -75,9 +75,9 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
             IsGlobal = true
         });
         var table = Topology.Add(
-            new GlobalTableDefinition(NameOf(name, "KTABLE-SOURCE-"), () => new GlobalTableSource<TKey, TValue>(storeName)), source);
+            new GlobalTableDefinition(ResolveName(name, "KTABLE-SOURCE-"), () => new GlobalTableSource<TKey, TValue>(storeName)), source);
         var unlogged = new Materialized<TKey, TValue> { IsLogged = false, OwnStore = store?.OwnStore };
-        Topology.AddStore(Stores.KeyValue(storeName, keys, values, unlogged, isGlobal: true), table);
+        Topology.AddStore(Stores.DefineKeyValueStore(storeName, keys, values, unlogged, isGlobal: true), table);
         return new GlobalKTable<TKey, TValue>(storeName);
     }
 
@@ -88,17 +88,17 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
     public StreamsBuilder AddKeyValueStore<TKey, TValue>(Materialized<TKey, TValue> store)
     {
         var name = store.Name ?? throw new ArgumentException("A store that processors use needs a name.", nameof(store));
-        Topology.AddStore(Stores.KeyValue(name, store.Keys ?? Serdes.For<TKey>(), store.Values ?? Serdes.For<TValue>(), store));
+        Topology.AddStore(Stores.DefineKeyValueStore(name, store.Keys ?? Serdes.For<TKey>(), store.Values ?? Serdes.For<TValue>(), store));
         return this;
     }
 
     /// <summary>What was described so far.</summary>
     public Topology Build() => Topology;
 
-    internal string NewName(string prefix) => $"{prefix}{_names++:D10}";
+    internal string NewName(string prefix) => $"{prefix}{_nextNameIndex++:D10}";
 
     /// <summary>A named step consumes a name index too, so that naming a step does not change the generated names of later steps.</summary>
-    internal string NameOf(string? name, string prefix)
+    internal string ResolveName(string? name, string prefix)
     {
         var generatedName = NewName(prefix);
         return name ?? generatedName;
@@ -108,7 +108,7 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
     internal string DeriveName(string? operatorName, string suffix, string generatedPrefix)
     {
         var stepName = operatorName is null ? null : operatorName + suffix;
-        return NameOf(stepName, generatedPrefix);
+        return ResolveName(stepName, generatedPrefix);
     }
 
     internal string NewStoreName(string prefix) => NewName($"{prefix}STATE-STORE-");
@@ -119,11 +119,11 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
     {
         ProcessorDefinition table = null!;
         var view = new SourceView<TKey, TValue>(
-            storeName, () => Topology.AddStore(Stores.KeyValue(storeName, keys, values, store), table), store?.History is not null);
+            storeName, () => Topology.AddStore(Stores.DefineKeyValueStore(storeName, keys, values, store), table), store?.History is not null);
         table = Topology.Add(new ProcessorDefinition(name, () => new TableSource<TKey, TValue>(view)), parent);
         if (store?.Name is not null)
         {
-            view.Keep();
+            view.EnsureStore();
         }
 
         return new KTable<TKey, TValue>(this, table, view, keys, values, sources);
@@ -133,8 +133,8 @@ public sealed class StreamsBuilder(SerdeSource? serdes = null)
         IReadOnlyList<string> topics, Regex? pattern, ISerde<TKey>? keys, ISerde<TValue>? values, TimestampExtractor<TKey, TValue>? timestamps,
         OffsetReset? offsetReset, string? name)
     {
-        var source = Topology.AddShared(new SourceDefinition<TKey, TValue>(
-            NameOf(name, "KSTREAM-SOURCE-"), topics, pattern, keys ?? Serdes.For<TKey>(), values ?? Serdes.For<TValue>(), timestamps)
+        var source = Topology.GetOrAddSharedSource(new SourceDefinition<TKey, TValue>(
+            ResolveName(name, "KSTREAM-SOURCE-"), topics, pattern, keys ?? Serdes.For<TKey>(), values ?? Serdes.For<TValue>(), timestamps)
         {
             OffsetReset = offsetReset,
             IsShared = true

@@ -32,7 +32,7 @@ public sealed class TimeWindowedKStream<TKey, TValue>
     /// <inheritdoc cref="KGroupedStream{TKey, TValue}.Aggregate"/>
     public KTable<Windowed<TKey>, TResult> Aggregate<TResult>(
         Func<TResult> initial, Func<TKey, TValue, TResult, TResult> add, Materialized<TKey, TResult>? store = null, string? name = null) =>
-        Build("KSTREAM-AGGREGATE-", store, name, _builder.Serdes.For<TResult>(), (key, value, before) =>
+        BuildTable("KSTREAM-AGGREGATE-", store, name, _builder.Serdes.For<TResult>(), (key, value, before) =>
         {
             var previousAggregate = before.Has ? before.Value : initial();
             return (add(key, value, previousAggregate), Maybe.Of(previousAggregate));
@@ -41,10 +41,10 @@ public sealed class TimeWindowedKStream<TKey, TValue>
     /// <inheritdoc cref="KGroupedStream{TKey, TValue}.Reduce"/>
     public KTable<Windowed<TKey>, TValue> Reduce(
         Func<TValue, TValue, TValue> combine, Materialized<TKey, TValue>? store = null, string? name = null) =>
-        Build("KSTREAM-REDUCE-", store, name, _group.SerdesInUse.Values,
+        BuildTable("KSTREAM-REDUCE-", store, name, _group.SerdesInUse.Values,
             (_, value, before) => (before.Has ? combine(before.Value, value) : value, before));
 
-    private KTable<Windowed<TKey>, TResult> Build<TResult>(
+    private KTable<Windowed<TKey>, TResult> BuildTable<TResult>(
         string prefix, Materialized<TKey, TResult>? store, string? name, ISerde<TResult> values,
         Func<TKey, TValue, Maybe<TResult>, (TResult, Maybe<TResult>)> add)
     {
@@ -52,9 +52,9 @@ public sealed class TimeWindowedKStream<TKey, TValue>
         var view = new WindowedView<TKey, TResult>(storeName);
         var keys = store?.Keys ?? _group.SerdesInUse.Keys;
         var aggregation = new WindowedAggregation<TKey, TValue, TResult>(view, storeName, _emit, add);
-        return _group.Build(
-            _builder.NameOf(name, prefix),
-            Stores.Windows(storeName, _windows, keys, values, store, _emit),
+        return _group.BuildTable(
+            _builder.ResolveName(name, prefix),
+            Stores.DefineWindowStore(storeName, _windows, keys, values, store, _emit),
             () => _windows.CreateStep(aggregation),
             view,
             new TimeWindowedSerde<TKey>(keys, _windows.Length),

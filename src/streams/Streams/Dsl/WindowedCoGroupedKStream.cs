@@ -16,11 +16,11 @@ public sealed class TimeWindowedCoGroupedKStream<TKey, TResult>
     /// <param name="initial">The initial aggregate of a window.</param>
     public KTable<Windowed<TKey>, TResult> Aggregate(Func<TResult> initial, Materialized<TKey, TResult>? store = null, string? name = null)
     {
-        var storeName = _group.StoreNameOf(store);
-        var (keys, values) = _group.SerdesOf(store);
+        var storeName = _group.ResolveStoreName(store);
+        var (keys, values) = _group.ResolveSerdes(store);
         var view = new WindowedView<TKey, TResult>(storeName);
         return _group.Build(
-            Stores.Windows(storeName, _windows, keys, values, store),
+            Stores.DefineWindowStore(storeName, _windows, keys, values, store),
             new WindowedCoGroupSteps<TKey, TResult>(view, storeName, initial, _windows),
             view,
             new TimeWindowedSerde<TKey>(keys, _windows.Length),
@@ -49,8 +49,8 @@ public sealed class SessionWindowedCoGroupedKStream<TKey, TResult>
     public KTable<Windowed<TKey>, TResult> Aggregate(
         Func<TResult> initial, Func<TKey, TResult, TResult, TResult> merge, Materialized<TKey, TResult>? store = null, string? name = null)
     {
-        var storeName = _group.StoreNameOf(store);
-        var (keys, values) = _group.SerdesOf(store);
+        var storeName = _group.ResolveStoreName(store);
+        var (keys, values) = _group.ResolveSerdes(store);
         var view = new SessionView<TKey, TResult>(storeName);
         return _group.Build(
             SessionStores.Describe(storeName, _windows, keys, values, store, EmitStrategy.OnWindowUpdate),

@@ -14,7 +14,7 @@ internal sealed class BorrowedBytes : ISerde<ArraySegment<byte>>
     private const int MaxBytes = 4 << 20;
 
     private byte[] _buffer = [];
-    private int _used;
+    private int _usedBytes;
 
     /// <summary>Copies the record's key and value out of the shared buffer.</summary>
     public static ConsumedRecord<byte[], byte[]> Copy(ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>> record) =>
@@ -29,23 +29,23 @@ internal sealed class BorrowedBytes : ISerde<ArraySegment<byte>>
 
     public ArraySegment<byte> Read(ReadOnlySpan<byte> bytes)
     {
-        if (bytes.Length > MaxBytes - _used)
+        if (bytes.Length > MaxBytes - _usedBytes)
         {
             return bytes.ToArray();
         }
 
-        if (bytes.Length > _buffer.Length - _used)
+        if (bytes.Length > _buffer.Length - _usedBytes)
         {
             // The earlier records of this batch keep the smaller buffer.
-            _buffer = GC.AllocateUninitializedArray<byte>(Math.Min(MaxBytes, 2 * (_used + bytes.Length)));
+            _buffer = GC.AllocateUninitializedArray<byte>(Math.Min(MaxBytes, 2 * (_usedBytes + bytes.Length)));
         }
 
-        var segment = new ArraySegment<byte>(_buffer, _used, bytes.Length);
+        var segment = new ArraySegment<byte>(_buffer, _usedBytes, bytes.Length);
         bytes.CopyTo(segment);
-        _used += bytes.Length;
+        _usedBytes += bytes.Length;
         return segment;
     }
 
     /// <summary>Lets the next batch overwrite this one. The consumer must not be reading.</summary>
-    public void Reuse() => _used = 0;
+    public void Reuse() => _usedBytes = 0;
 }

@@ -28,12 +28,12 @@ internal sealed class ErrorHandling(
     public static ErrorHandling Fails { get; } = new(_ => ErrorResponse.Fail, _ => ErrorResponse.Fail, _ => { });
 
     /// <returns>False if the task has to stop.</returns>
-    public bool SkipUnreadable(FailedRecord failed) => Skip(onUnreadable, failed);
+    public bool SkipUnreadable(FailedRecord failed) => TrySkipRecord(onUnreadable, failed);
 
     /// <returns>False if the task has to stop.</returns>
-    public bool SkipUnprocessed(FailedRecord failed) => Skip(onUnprocessed, failed);
+    public bool SkipUnprocessed(FailedRecord failed) => TrySkipRecord(onUnprocessed, failed);
 
-    private bool Skip(Func<FailedRecord, ErrorResponse> decide, FailedRecord failed)
+    private bool TrySkipRecord(Func<FailedRecord, ErrorResponse> decide, FailedRecord failed)
     {
         if (!ErrorClassifier.IsCausedByRecord(failed.Error) || decide(failed) == ErrorResponse.Fail)
         {

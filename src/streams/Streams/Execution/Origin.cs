@@ -18,66 +18,66 @@ namespace Milena.Streams;
 /// </param>
 internal readonly record struct Origin(int Writer, long LimitMs)
 {
-    private const string Header = "milena.from";
+    private const string HeaderKey = "milena.from";
     private const int WriterPosition = sizeof(short);
-    private const int LimitAt = sizeof(short) + sizeof(int);
+    private const int LimitPosition = sizeof(short) + sizeof(int);
 
     /// <returns>Null for a record that an earlier version has written, which may carry the header of an earlier topic.</returns>
-    public static Origin? Take(TimedTopic topic, ref IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    public static Origin? ExtractFromHeaders(TimedTopic topic, ref IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         for (var i = headers.Count - 1; i >= 0; i--)
         {
-            if (headers[i] is not { Key: Header, Value: { Length: LimitAt or LimitAt + sizeof(long) } bytes })
+            if (headers[i] is not { Key: HeaderKey, Value: { Length: LimitPosition or LimitPosition + sizeof(long) } bytes })
             {
                 continue;
             }
 
-            headers = headers.Count == 1 ? [] : [.. headers.Where(header => header.Key != Header)];
+            headers = headers.Count == 1 ? [] : [.. headers.Where(header => header.Key != HeaderKey)];
             if (BinaryPrimitives.ReadInt16BigEndian(bytes) != topic.Number)
             {
                 return null;
             }
 
             var writer = BinaryPrimitives.ReadInt32BigEndian(bytes.AsSpan(WriterPosition));
-            var hasLimit = bytes.Length > LimitAt;
-            var limitMs = hasLimit ? BinaryPrimitives.ReadInt64BigEndian(bytes.AsSpan(LimitAt)) : long.MaxValue;
+            var hasLimit = bytes.Length > LimitPosition;
+            var limitMs = hasLimit ? BinaryPrimitives.ReadInt64BigEndian(bytes.AsSpan(LimitPosition)) : long.MaxValue;
             return new Origin(writer, limitMs);
         }
 
         return null;
     }
 
-    public KeyValuePair<string, byte[]?> HeaderFor(TimedTopic topic)
+    public KeyValuePair<string, byte[]?> CreateHeader(TimedTopic topic)
     {
         var hasLimit = LimitMs != long.MaxValue;
-        var bytes = new byte[hasLimit ? LimitAt + sizeof(long) : LimitAt];
+        var bytes = new byte[hasLimit ? LimitPosition + sizeof(long) : LimitPosition];
         BinaryPrimitives.WriteInt16BigEndian(bytes, (short)topic.Number);
         BinaryPrimitives.WriteInt32BigEndian(bytes.AsSpan(WriterPosition), Writer);
         if (hasLimit)
         {
-            BinaryPrimitives.WriteInt64BigEndian(bytes.AsSpan(LimitAt), LimitMs);
+            BinaryPrimitives.WriteInt64BigEndian(bytes.AsSpan(LimitPosition), LimitMs);
         }
 
-        return new(Header, bytes);
+        return new(HeaderKey, bytes);
     }
 }
 
 /// <summary>Adds the origin header to the records that one task writes to one topic.</summary>
 internal sealed class OriginHeaders(TimedTopic topic, TaskContext context)
 {
-    private readonly IReadOnlySet<int> _feeding = context.Watermarks.Feeding(topic);
-    private KeyValuePair<string, byte[]?>[]? _alone;
+    private readonly IReadOnlySet<int> _upstreamTopics = context.Watermarks.GetUpstreamTopicNumbers(topic);
+    private KeyValuePair<string, byte[]?>[]? _originOnlyHeaders;
     private long _limitMs;
 
     public IReadOnlyList<KeyValuePair<string, byte[]?>> AddTo(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
-        var limitMs = Math.Min(context.Watermarks.Lowest(_feeding), context.Calls.FirstHeldMs);
-        if (_alone is null || limitMs != _limitMs)
+        var limitMs = Math.Min(context.Watermarks.GetLowestTimeMs(_upstreamTopics), context.Calls.FirstHeldMs);
+        if (_originOnlyHeaders is null || limitMs != _limitMs)
         {
-            _alone = [new Origin(context.Id.Partition, limitMs).HeaderFor(topic)];
+            _originOnlyHeaders = [new Origin(context.Id.Partition, limitMs).CreateHeader(topic)];
             _limitMs = limitMs;
         }
 
-        return headers.Count == 0 ? _alone : [.. headers, _alone[0]];
+        return headers.Count == 0 ? _originOnlyHeaders : [.. headers, _originOnlyHeaders[0]];
     }
 }

@@ -109,7 +109,7 @@ internal sealed class PartitionQueue<TKey, TValue>(
         {
             if (!_hasHead)
             {
-                _head = Decode(Next.Peek());
+                _head = DecodeRecord(Next.Peek());
                 _hasHead = true;
             }
 
@@ -123,7 +123,7 @@ internal sealed class PartitionQueue<TKey, TValue>(
         var raw = Next.Dequeue();
         _head = default;
         _hasHead = false;
-        context.Take(raw);
+        context.SetBorrowedRecord(raw);
         context.Source = (Partition, raw.Offset);
         TakenOffset = raw.Offset;
         if (error is not null)
@@ -167,14 +167,14 @@ internal sealed class PartitionQueue<TKey, TValue>(
         }
         catch (Exception e) when (e is not StreamsException)
         {
-            context.Skip(e);
+            context.SkipOrThrow(e);
         }
     }
 
-    private Decoded Decode(ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>> record)
+    private Decoded DecodeRecord(ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>> record)
     {
         var headers = record.Headers;
-        var origin = Watermark is null ? null : Origin.Take(Watermark.Topic, ref headers);
+        var origin = Watermark is null ? null : Origin.ExtractFromHeaders(Watermark.Topic, ref headers);
         Record<TKey, TValue> decoded;
         _isKeyUnreadable = true;
         try

@@ -39,15 +39,15 @@ internal sealed class Punctuations(TimeProvider time)
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <returns>Whether something was called.</returns>
-    public bool CallDue(long streamTimeMs)
+    public bool RunDueActions(long streamTimeMs)
     {
         if (_entries.Count == 0)
         {
             return false;
         }
 
-        var hasCalledByStreamTime = CallDue(PunctuationTime.Stream, streamTimeMs);
-        var hasCalledByClock = CallDue(PunctuationTime.Clock, NowMs);
+        var hasCalledByStreamTime = RunDueActions(PunctuationTime.Stream, streamTimeMs);
+        var hasCalledByClock = RunDueActions(PunctuationTime.Clock, NowMs);
         return hasCalledByStreamTime || hasCalledByClock;
     }
 
@@ -55,7 +55,7 @@ internal sealed class Punctuations(TimeProvider time)
     private static long SkipMissedIntervals(long missedMs, long intervalMs, long nowMs) =>
         nowMs - ((nowMs - missedMs) % intervalMs) + intervalMs;
 
-    private bool CallDue(PunctuationTime by, long nowMs)
+    private bool RunDueActions(PunctuationTime by, long nowMs)
     {
         var hasCalled = false;
         foreach (var entry in _entries.Where(entry => entry.By == by && !entry.AwaitsStart && entry.NextMs - nowMs > entry.IntervalMs))

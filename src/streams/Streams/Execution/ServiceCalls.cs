@@ -12,26 +12,26 @@ namespace Milena.Streams;
 /// </remarks>
 internal sealed class ServiceCalls
 {
-    private readonly Queue<(Call Call, Action RunContinuations)> _ended = new();
-    private readonly Dictionary<TopicPartition, SortedDictionary<long, (int Calls, long TimeMs)>> _held = [];
-    private readonly HashSet<Node> _full = [];
-    private int _running;
-    private int _unfinished;
-    private int _unrepeatable;
+    private readonly Queue<(Call Call, Action RunContinuations)> _completedCalls = new();
+    private readonly Dictionary<TopicPartition, SortedDictionary<long, (int Calls, long TimeMs)>> _pendingOffsets = [];
+    private readonly HashSet<Node> _fullSteps = [];
+    private int _runningCount;
+    private int _unfinishedCount;
+    private int _unrepeatableCount;
 
     /// <summary>A call has ended, and the task has something to do. It comes on any thread.</summary>
     public event Action? Ended;
 
     /// <summary>Whether a step can take no more records.</summary>
-    public bool AreTooMany => _full.Count > 0;
+    public bool AreTooMany => _fullSteps.Count > 0;
 
     /// <summary>Whether the result of any call is still to come, also of one that a scheduled action or a held update has caused.</summary>
-    public bool AreUnfinished => _unfinished > 0;
+    public bool AreUnfinished => _unfinishedCount > 0;
 
     /// <summary>
     /// Whether a call is unfinished that would not be made again if the task wrote its stores now, and later continued at the call's record.
     /// </summary>
-    public bool AreUnrepeatable => _unrepeatable > 0;
+    public bool AreUnrepeatable => _unrepeatableCount > 0;
 
     /// <summary>
     /// The time of the earliest record that waits for a call, and whose results are therefore still to come;
@@ -42,7 +42,7 @@ internal sealed class ServiceCalls
         get
         {
             var earliestMs = long.MaxValue;
-            foreach (var (_, offsets) in _held)
+            foreach (var (_, offsets) in _pendingOffsets)
             {
                 if (offsets.Count > 0)
                 {
@@ -62,18 +62,18 @@ internal sealed class ServiceCalls
         {
             IsRepeatable = !isBehindState && context.CurrentRecord is not null,
         };
-        _unfinished++;
+        _unfinishedCount++;
         if (!call.IsRepeatable)
         {
-            _unrepeatable++;
+            _unrepeatableCount++;
         }
 
         if (call.Origin is { } origin)
         {
-            if (!_held.TryGetValue(origin.TopicPartition, out var offsets))
+            if (!_pendingOffsets.TryGetValue(origin.TopicPartition, out var offsets))
             {
                 offsets = [];
-                _held[origin.TopicPartition] = offsets;
+                _pendingOffsets[origin.TopicPartition] = offsets;
             }
 
             offsets[origin.Offset] = (offsets.GetValueOrDefault(origin.Offset).Calls + 1, call.RecordTimeMs);
@@ -83,37 +83,37 @@ internal sealed class ServiceCalls
     }
 
     /// <summary>The offset of the partition's first record that waits for a call; null if there is none.</summary>
-    public long? FirstHeld(TopicPartition partition) =>
-        _held.TryGetValue(partition, out var offsets) && offsets.Count > 0 ? offsets.First().Key : null;
+    public long? GetFirstPendingOffset(TopicPartition partition) =>
+        _pendingOffsets.TryGetValue(partition, out var offsets) && offsets.Count > 0 ? offsets.First().Key : null;
 
     public void SetFull(Node step, bool isFull)
     {
         if (isFull)
         {
-            _full.Add(step);
+            _fullSteps.Add(step);
         }
         else
         {
-            _full.Remove(step);
+            _fullSteps.Remove(step);
         }
     }
 
     public void Begin()
     {
-        lock (_ended)
+        lock (_completedCalls)
         {
-            _running++;
+            _runningCount++;
         }
     }
 
     /// <summary>Queues the continuation of a finished call for the task's thread.</summary>
     public void End(Call call, Action continuation)
     {
-        lock (_ended)
+        lock (_completedCalls)
         {
-            _running--;
-            _ended.Enqueue((call, continuation));
-            Monitor.PulseAll(_ended);
+            _runningCount--;
+            _completedCalls.Enqueue((call, continuation));
+            Monitor.PulseAll(_completedCalls);
         }
 
         Ended?.Invoke();
@@ -125,7 +125,7 @@ internal sealed class ServiceCalls
     {
         var hasRunAny = false;
         // This runs before every record, so look without the lock. A call that ends just now raises Ended.
-        while (_ended.Count > 0 && TryTake(out var ended))
+        while (_completedCalls.Count > 0 && TryDequeueCompleted(out var ended))
         {
             hasRunAny = true;
             var (call, continuation) = ended;
@@ -139,12 +139,12 @@ internal sealed class ServiceCalls
             }
             catch (Exception e) when (e is not StreamsException)
             {
-                context.Skip(e);
+                context.SkipOrThrow(e);
             }
 
             if (call.IsDone)
             {
-                Release(call);
+                ReleaseRecord(call);
             }
         }
 
@@ -156,34 +156,34 @@ internal sealed class ServiceCalls
     /// <exception cref="TimeoutException">It takes too long.</exception>
     public bool Wait(TimeSpan timeout)
     {
-        lock (_ended)
+        lock (_completedCalls)
         {
-            while (_ended.Count == 0 && _running > 0)
+            while (_completedCalls.Count == 0 && _runningCount > 0)
             {
-                if (!Monitor.Wait(_ended, timeout))
+                if (!Monitor.Wait(_completedCalls, timeout))
                 {
                     throw new TimeoutException($"A call that the topology has begun did not end within {timeout}.");
                 }
             }
 
-            return _ended.Count > 0;
+            return _completedCalls.Count > 0;
         }
     }
 
-    private bool TryTake(out (Call Call, Action RunContinuations) ended)
+    private bool TryDequeueCompleted(out (Call Call, Action RunContinuations) ended)
     {
-        lock (_ended)
+        lock (_completedCalls)
         {
-            return _ended.TryDequeue(out ended);
+            return _completedCalls.TryDequeue(out ended);
         }
     }
 
-    private void Release(Call call)
+    private void ReleaseRecord(Call call)
     {
-        _unfinished--;
+        _unfinishedCount--;
         if (!call.IsRepeatable)
         {
-            _unrepeatable--;
+            _unrepeatableCount--;
         }
 
         if (call.Origin is not { } origin)
@@ -191,7 +191,7 @@ internal sealed class ServiceCalls
             return;
         }
 
-        var offsets = _held[origin.TopicPartition];
+        var offsets = _pendingOffsets[origin.TopicPartition];
         if (offsets.Remove(origin.Offset, out var pending) && pending.Calls > 1)
         {
             offsets[origin.Offset] = (pending.Calls - 1, pending.TimeMs);

@@ -5,8 +5,8 @@ namespace Milena.Streams;
 /// </summary>
 internal sealed class StepTimes
 {
-    private readonly Dictionary<string, Func<long>> _now = [];
-    private readonly List<(long StreamTimeMs, Dictionary<string, long> Others)> _before = [];
+    private readonly Dictionary<string, Func<long>> _timeGettersByStep = [];
+    private readonly List<(long StreamTimeMs, Dictionary<string, long> Others)> _committedTimes = [];
 
     /// <summary>Registers a step, so that its time is committed from now on.</summary>
     /// <param name="step">A name that is unique to the step.</param>
@@ -14,15 +14,15 @@ internal sealed class StepTimes
     public long Restore(string step, Func<long> getCurrentTimeMs)
     {
         var name = Uri.EscapeDataString(step);
-        _now[name] = getCurrentTimeMs;
-        return _before.Select(entry => entry.Others.GetValueOrDefault(name, entry.StreamTimeMs)).DefaultIfEmpty(-1).Max();
+        _timeGettersByStep[name] = getCurrentTimeMs;
+        return _committedTimes.Select(entry => entry.Others.GetValueOrDefault(name, entry.StreamTimeMs)).DefaultIfEmpty(-1).Max();
     }
 
     /// <summary>The times of steps that differ from the task's.</summary>
-    public IEnumerable<KeyValuePair<string, long>> Besides(long streamTimeMs) =>
-        _now.Select(step => KeyValuePair.Create(step.Key, step.Value())).Where(step => step.Value != streamTimeMs);
+    public IEnumerable<KeyValuePair<string, long>> GetTimesOtherThan(long streamTimeMs) =>
+        _timeGettersByStep.Select(step => KeyValuePair.Create(step.Key, step.Value())).Where(step => step.Value != streamTimeMs);
 
     /// <summary>Takes over what was committed with the offset of one partition.</summary>
     /// <param name="stepTimes">Steps that are not named had the time of the task.</param>
-    public void Take(long streamTimeMs, Dictionary<string, long> stepTimes) => _before.Add((streamTimeMs, stepTimes));
+    public void AddCommittedTimes(long streamTimeMs, Dictionary<string, long> stepTimes) => _committedTimes.Add((streamTimeMs, stepTimes));
 }

@@ -10,7 +10,7 @@ internal sealed class StreamTask
     private readonly Dictionary<TopicPartition, PartitionQueue> _queues = [];
 
     /// <summary>The same queues as an array, for fast iteration.</summary>
-    private PartitionQueue[] _inOrder = [];
+    private PartitionQueue[] _queueArray = [];
     private readonly List<Node> _nodes = [];
     private readonly Dictionary<string, IManagedStore> _stores = [];
 
@@ -31,12 +31,12 @@ internal sealed class StreamTask
         Context = context;
         _errors = errors;
         context.Errors = errors;
-        _names = topology.NamesFor(context.ApplicationId);
+        _names = topology.CreateTopicNames(context.ApplicationId);
         var nodes = definitions.ToDictionary(definition => definition, definition => definition.Create(_names));
         var isGlobal = nodes.Keys.Any(node => node is GlobalTableDefinition);
         bool IsOwnStore(string store) => isGlobal || !topology.Stores[store].IsGlobal;
         var statefulSteps = nodes.Keys.Where(node => node.Stores.Any(IsOwnStore));
-        var behindState = Behind(statefulSteps);
+        var behindState = FindDownstreamSteps(statefulSteps);
 
         // A store change can cause a service call. If the change were logged before the call has ended, reprocessing
         // the record after a failure would not repeat the call.
@@ -70,7 +70,7 @@ internal sealed class StreamTask
     public IReadOnlyCollection<TopicPartition> Partitions => _queues.Keys;
 
     /// <summary>The records that wait, by partition.</summary>
-    public ReadOnlySpan<PartitionQueue> Queues => _inOrder;
+    public ReadOnlySpan<PartitionQueue> Queues => _queueArray;
 
     /// <summary>Whether a store has buffered more changes than it may, so that they must be written before the next commit.</summary>
     public bool NeedsFlush
@@ -108,28 +108,28 @@ internal sealed class StreamTask
     }
 
     /// <returns>Whether a source reads that topic.</returns>
-    public bool Reads(string topic) => Find(topic) is not null;
+    public bool Reads(string topic) => FindSource(topic) is not null;
 
     /// <summary>Adds an input partition to the task.</summary>
-    public void Read(TopicPartition partition)
+    public void AddPartition(TopicPartition partition)
     {
-        var source = Find(partition.Topic) ?? throw new StreamsException($"No source of task {Id} reads the topic {partition.Topic}.");
+        var source = FindSource(partition.Topic) ?? throw new StreamsException($"No source of task {Id} reads the topic {partition.Topic}.");
         if (!_queues.ContainsKey(partition))
         {
             _queues.Add(partition, source.CreateQueue(_sources[source], partition, Context, _errors));
             _queues[partition].Watermark = Context.Watermarks.Add(source, partition);
-            _inOrder = [.. _queues.Values];
+            _queueArray = [.. _queues.Values];
         }
     }
 
     /// <summary>Removes one partition from the task, which continues with the others.</summary>
-    public void Leave(TopicPartition partition)
+    public void RemovePartition(TopicPartition partition)
     {
         _queues.Remove(partition);
-        _inOrder = [.. _queues.Values];
+        _queueArray = [.. _queues.Values];
     }
 
-    public PartitionQueue QueueOf(TopicPartition partition) => _queues[partition];
+    public PartitionQueue GetQueue(TopicPartition partition) => _queues[partition];
 
     public void Add(ConsumedRecord<byte[], byte[]> record) => _queues[record.TopicPartition].Add(record);
 
@@ -137,7 +137,7 @@ internal sealed class StreamTask
     public void CopyBorrowed()
     {
         Context.CopyBorrowed();
-        foreach (var queue in _inOrder)
+        foreach (var queue in _queueArray)
         {
             queue.CopyBorrowed();
         }
@@ -165,7 +165,7 @@ internal sealed class StreamTask
             hasEmitted = EmitHeldUpdates();
         }
 
-        KeepChanges();
+        ConfirmChanges();
         return hasCompletedCalls || hasEmitted || next is not null;
     }
 
@@ -173,7 +173,7 @@ internal sealed class StreamTask
     public PartitionQueue? FindNext()
     {
         PartitionQueue? next = null;
-        foreach (var queue in _inOrder)
+        foreach (var queue in _queueArray)
         {
             if (queue.Count > 0 && (next is null || queue.HeadTimestampMs < next.HeadTimestampMs))
             {
@@ -188,10 +188,10 @@ internal sealed class StreamTask
     /// <returns>Whether a scheduled action was called.</returns>
     public bool Punctuate()
     {
-        FollowWatermarks();
+        AdvanceWatermarks();
         var hasRetried = RetryCalls();
-        var hasPunctuated = Context.Punctuations.CallDue(Context.StreamTimeMs);
-        KeepChanges();
+        var hasPunctuated = Context.Punctuations.RunDueActions(Context.StreamTimeMs);
+        ConfirmChanges();
         return hasRetried || hasPunctuated;
     }
 
@@ -208,7 +208,7 @@ internal sealed class StreamTask
     {
         Context.CurrentRecord = null;
         Context.Source = null;
-        return Context.CallRetries.CallDue(Context.StreamTimeMs);
+        return Context.CallRetries.RunDueActions(Context.StreamTimeMs);
     }
 
     /// <summary>Forwards the updates that tables have held back. The output must be written before <see cref="WriteStores"/> is called.</summary>
@@ -255,7 +255,7 @@ internal sealed class StreamTask
         Changelog? changelog = null;
         if (definition.IsLogged)
         {
-            var topic = _names.ChangelogOf(definition.Name);
+            var topic = _names.GetChangelogTopic(definition.Name);
             changelog = new Changelog(
                 context.Output, topic, context.Id.Partition, context.MaxWaitingBytes, defersAll, context.CanUndo);
             _changelogs.Add(changelog);
@@ -277,7 +277,7 @@ internal sealed class StreamTask
 
     private CommittedOffset GetOffsetToCommit(PartitionQueue queue)
     {
-        if (Context.Calls.FirstHeld(queue.Partition) is { } pendingOffset)
+        if (Context.Calls.GetFirstPendingOffset(queue.Partition) is { } pendingOffset)
         {
             var partitionTimeMs = Math.Min(queue.DoneTimeMs, Context.Calls.FirstHeldMs);
             return new CommittedOffset(pendingOffset, TaskTimes.Write(Context, partitionTimeMs));
@@ -302,15 +302,15 @@ internal sealed class StreamTask
     /// Each step closes windows by the new watermark, but judges lateness by the old one. So the results that one step releases
     /// are not late in the next.
     /// </summary>
-    private void FollowWatermarks()
+    private void AdvanceWatermarks()
     {
         PartitionQueue? timedQueue = null;
         var nextMs = long.MaxValue;
-        foreach (var queue in _inOrder)
+        foreach (var queue in _queueArray)
         {
             if (queue.Watermark is { } watermark)
             {
-                watermark.Follow(DoneOffsetOf(queue));
+                watermark.ApplyReports(GetProcessedEndOffset(queue));
                 timedQueue = queue;
                 nextMs = Math.Min(nextMs, watermark.NextMs);
             }
@@ -331,14 +331,14 @@ internal sealed class StreamTask
             _nodes.ForEach(node => node.CloseDue(_limitMs));
         }
 
-        foreach (var queue in _inOrder)
+        foreach (var queue in _queueArray)
         {
-            queue.Watermark?.MoveOn(DoneOffsetOf(queue), Context.StreamTimeMs);
+            queue.Watermark?.PublishNextTime(GetProcessedEndOffset(queue), Context.StreamTimeMs);
         }
     }
 
     /// <summary>All steps that get records from the given ones, directly or not.</summary>
-    private static HashSet<NodeDefinition> Behind(IEnumerable<NodeDefinition> steps)
+    private static HashSet<NodeDefinition> FindDownstreamSteps(IEnumerable<NodeDefinition> steps)
     {
         var found = new HashSet<NodeDefinition>();
         var waiting = new Stack<NodeDefinition>(steps);
@@ -356,18 +356,18 @@ internal sealed class StreamTask
         return found;
     }
 
-    private void KeepChanges()
+    private void ConfirmChanges()
     {
         if (Context.CanUndo)
         {
             foreach (var changelog in _changelogs)
             {
-                changelog.Keep();
+                changelog.ClearUndoLog();
             }
         }
     }
 
-    private long DoneOffsetOf(PartitionQueue queue) => Context.Calls.FirstHeld(queue.Partition) ?? queue.DoneOffset ?? 0;
+    private long GetProcessedEndOffset(PartitionQueue queue) => Context.Calls.GetFirstPendingOffset(queue.Partition) ?? queue.DoneOffset ?? 0;
 
-    private SourceDefinition? Find(string topic) => _sources.Keys.FirstOrDefault(source => source.Reads(topic, _names));
+    private SourceDefinition? FindSource(string topic) => _sources.Keys.FirstOrDefault(source => source.Reads(topic, _names));
 }

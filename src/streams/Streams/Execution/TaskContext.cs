@@ -16,7 +16,7 @@ internal sealed class TaskContext(
     private static readonly AsyncLocal<TaskContext?> Ambient = new();
 
     private readonly Dictionary<string, IStateStore> _stores = [];
-    private ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>? _borrowed;
+    private ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>? _borrowedRecord;
     private ConsumedRecord<byte[], byte[]>? _currentRecord;
 
     /// <summary>The task whose turn it is on the calling thread of an application, for steps that are plain functions.</summary>
@@ -79,7 +79,7 @@ internal sealed class TaskContext(
         set
         {
             _currentRecord = value;
-            _borrowed = null;
+            _borrowedRecord = null;
         }
     }
 
@@ -108,7 +108,7 @@ internal sealed class TaskContext(
     /// cause the error, continues.
     /// </summary>
     /// <exception cref="StreamsException">The task has to stop.</exception>
-    public void Skip(Exception error)
+    public void SkipOrThrow(Exception error)
     {
         if (CurrentRecord is null || !Errors.SkipUnprocessed(new FailedRecord(CurrentRecord, error)))
         {
@@ -122,14 +122,14 @@ internal sealed class TaskContext(
     }
 
     /// <summary>Sets <see cref="CurrentRecord"/> without a copy, which only failures and calls of services need.</summary>
-    public void Take(ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>> record) => _borrowed = record;
+    public void SetBorrowedRecord(ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>> record) => _borrowedRecord = record;
 
     /// <summary>Copies the current record out of the consumer's shared buffer.</summary>
     public void CopyBorrowed()
     {
-        if (_borrowed is not null)
+        if (_borrowedRecord is not null)
         {
-            CurrentRecord = BorrowedBytes.Copy(_borrowed);
+            CurrentRecord = BorrowedBytes.Copy(_borrowedRecord);
         }
     }
 

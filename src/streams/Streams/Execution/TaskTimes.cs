@@ -22,9 +22,9 @@ internal static class TaskTimes
 {
     private const string StreamTime = "time";
     private const string PartitionTime = "partition";
-    private const string OfStep = ":time";
-    private const string Closed = ":closed";
-    private const string Sent = ":sent";
+    private const string StepSuffix = ":time";
+    private const string ClosedSuffix = ":closed";
+    private const string SentSuffix = ":sent";
 
     /// <summary>By default, brokers accept 4096 bytes of metadata, and reject the whole offset if there is more.</summary>
     private const int MaxLength = 4000;
@@ -32,14 +32,14 @@ internal static class TaskTimes
     /// <param name="partitionTimeMs">The latest time of the partition whose offset it is.</param>
     public static string Write(TaskContext context, long partitionTimeMs)
     {
-        var text = new StringBuilder(Part(StreamTime, context.StreamTimeMs));
+        var text = new StringBuilder(FormatEntry(StreamTime, context.StreamTimeMs));
         if (partitionTimeMs != context.StreamTimeMs)
         {
-            text.Append(' ').Append(Part(PartitionTime, partitionTimeMs));
+            text.Append(' ').Append(FormatEntry(PartitionTime, partitionTimeMs));
         }
 
-        var steps = context.StepTimes.Besides(context.StreamTimeMs).Select(step => Part(step.Key + OfStep, step.Value));
-        var stores = context.EmittedUntilMs.Select(store => Part(store.Key + Closed, store.Value));
+        var steps = context.StepTimes.GetTimesOtherThan(context.StreamTimeMs).Select(step => FormatEntry(step.Key + StepSuffix, step.Value));
+        var stores = context.EmittedUntilMs.Select(store => FormatEntry(store.Key + ClosedSuffix, store.Value));
         var writers = context.Watermarks.All.SelectMany(FormatWriterTimes);
         foreach (var entry in steps.Concat(stores).Concat(writers))
         {
@@ -59,7 +59,7 @@ internal static class TaskTimes
         var streamTimeMs = -1L;
         long? partitionTimeMs = null;
         var steps = new Dictionary<string, long>();
-        foreach (var (name, time) in Parts(text))
+        foreach (var (name, time) in ParseEntries(text))
         {
             if (name == StreamTime)
             {
@@ -70,38 +70,38 @@ internal static class TaskTimes
             {
                 partitionTimeMs = time;
             }
-            else if (name.EndsWith(OfStep, StringComparison.Ordinal))
+            else if (name.EndsWith(StepSuffix, StringComparison.Ordinal))
             {
-                steps[name[..^OfStep.Length]] = time;
+                steps[name[..^StepSuffix.Length]] = time;
             }
-            else if (name.EndsWith(Closed, StringComparison.Ordinal))
+            else if (name.EndsWith(ClosedSuffix, StringComparison.Ordinal))
             {
-                var store = name[..^Closed.Length];
+                var store = name[..^ClosedSuffix.Length];
                 context.EmittedUntilMs[store] = Math.Max(context.EmittedUntilMs.GetValueOrDefault(store, long.MinValue), time);
             }
-            else if (name.EndsWith(Sent, StringComparison.Ordinal))
+            else if (name.EndsWith(SentSuffix, StringComparison.Ordinal))
             {
-                RestoreWriterTime(name[..^Sent.Length], time, context.Watermarks);
+                RestoreWriterTime(name[..^SentSuffix.Length], time, context.Watermarks);
             }
         }
 
-        context.StepTimes.Take(streamTimeMs, steps);
+        context.StepTimes.AddCommittedTimes(streamTimeMs, steps);
         return partitionTimeMs ?? streamTimeMs;
     }
 
     /// <summary>Reads the times that another task committed with a partition's offset.</summary>
     /// <param name="topic">The name of the partition's <see cref="TimedTopic"/>; null if it belongs to none.</param>
     /// <returns>The partition's time or its watermark, and the time of the task; -1 where they are not known.</returns>
-    public static (long ReachedMs, long LatestMs) Reached(string text, string? topic)
+    public static (long ReachedMs, long LatestMs) ReadReachedTimes(string text, string? topic)
     {
-        var times = Parts(text).DistinctBy(part => part.Name).ToDictionary();
+        var times = ParseEntries(text).DistinctBy(part => part.Name).ToDictionary();
         var latestMs = times.GetValueOrDefault(StreamTime, -1);
-        var name = topic is null ? PartitionTime : Uri.EscapeDataString(topic) + OfStep;
+        var name = topic is null ? PartitionTime : Uri.EscapeDataString(topic) + StepSuffix;
         return (times.GetValueOrDefault(name, latestMs), latestMs);
     }
 
     private static IEnumerable<string> FormatWriterTimes(Watermark watermark) =>
-        watermark.Ahead.Select(writer => Part($"{watermark.Topic.Number}.{writer.Key}{Sent}", writer.Value));
+        watermark.Ahead.Select(writer => FormatEntry($"{watermark.Topic.Number}.{writer.Key}{SentSuffix}", writer.Value));
 
     private static void RestoreWriterTime(string topicAndWriter, long timeMs, Watermarks watermarks)
     {
@@ -116,7 +116,7 @@ internal static class TaskTimes
         watermark?.Observe(writer, timeMs);
     }
 
-    private static IEnumerable<(string Name, long TimeMs)> Parts(string text)
+    private static IEnumerable<(string Name, long TimeMs)> ParseEntries(string text)
     {
         foreach (var part in text.Split(' ', StringSplitOptions.RemoveEmptyEntries))
         {
@@ -128,5 +128,5 @@ internal static class TaskTimes
         }
     }
 
-    private static string Part(string name, long time) => string.Create(CultureInfo.InvariantCulture, $"{name}={time}");
+    private static string FormatEntry(string name, long time) => string.Create(CultureInfo.InvariantCulture, $"{name}={time}");
 }

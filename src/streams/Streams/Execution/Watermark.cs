@@ -28,9 +28,9 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
 
     /// <summary>The oldest first. Also the lock for itself.</summary>
     private readonly List<WriterTimes> _reports = [];
-    private readonly Dictionary<int, long> _sentMs = [];
-    private long[] _reportedMs = [];
-    private volatile HeldBack? _held;
+    private readonly Dictionary<int, long> _latestRecordMsByWriter = [];
+    private long[] _reportedMsByWriter = [];
+    private volatile HeldBack? _heldBack;
     private volatile bool _awaitsLookahead;
 
     public TimedTopic Topic => topic;
@@ -48,7 +48,7 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
     public long NextMs { get; private set; } = -1;
 
     /// <summary>Null while the watermark holds nothing back.</summary>
-    public HeldBack? Held => _held;
+    public HeldBack? Held => _heldBack;
 
     /// <summary>Whether the times of many unread records are being read. Windows that the task opened meanwhile would all stay in memory.</summary>
     public bool AwaitsLookahead
@@ -58,7 +58,7 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
     }
 
     /// <summary>The writers that are ahead of the watermark, with the highest timestamps of their records.</summary>
-    public IEnumerable<KeyValuePair<int, long>> Ahead => _sentMs.Where(writer => writer.Value > TimeMs);
+    public IEnumerable<KeyValuePair<int, long>> Ahead => _latestRecordMsByWriter.Where(writer => writer.Value > TimeMs);
 
     /// <summary>Restores the committed watermark.</summary>
     public void Restore(long timeMs)
@@ -71,12 +71,12 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
     /// <returns>The latest time of its writer.</returns>
     public long Observe(int writer, long timeMs)
     {
-        ref var sentMs = ref CollectionsMarshal.GetValueRefOrAddDefault(_sentMs, writer, out var isKnown);
+        ref var sentMs = ref CollectionsMarshal.GetValueRefOrAddDefault(_latestRecordMsByWriter, writer, out var isKnown);
         var beforeMs = isKnown ? sentMs : -1;
         sentMs = Math.Max(beforeMs, timeMs);
         if (beforeMs <= NextMs && timeMs > NextMs)
         {
-            Advance();
+            AdvanceToSlowestWriter();
         }
 
         return sentMs;
@@ -96,7 +96,7 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
     }
 
     /// <summary>Applies the newest report whose records the task has all processed.</summary>
-    public void Follow(long doneOffset)
+    public void ApplyReports(long doneOffset)
     {
         lock (_reports)
         {
@@ -111,29 +111,29 @@ internal sealed class Watermark(TimedTopic topic, TopicPartition partition)
             var timesMs = _reports[index].TimesMs.ToArray();
             for (var writer = 0; writer < timesMs.Length; writer++)
             {
-                var previousMs = writer < _reportedMs.Length ? _reportedMs[writer] : -1;
+                var previousMs = writer < _reportedMsByWriter.Length ? _reportedMsByWriter[writer] : -1;
                 timesMs[writer] = Math.Max(timesMs[writer], previousMs);
             }
 
-            _reportedMs = timesMs;
+            _reportedMsByWriter = timesMs;
             _reports.RemoveRange(0, index + 1);
-            Advance();
+            AdvanceToSlowestWriter();
         }
     }
 
     /// <summary>Call it after the steps have closed all windows that were due by <see cref="NextMs"/>.</summary>
-    public void MoveOn(long doneOffset, long latestMs)
+    public void PublishNextTime(long doneOffset, long latestMs)
     {
         TimeMs = NextMs;
-        _held = TimeMs < latestMs ? new HeldBack(doneOffset, latestMs) : null;
+        _heldBack = TimeMs < latestMs ? new HeldBack(doneOffset, latestMs) : null;
     }
 
-    private void Advance()
+    private void AdvanceToSlowestWriter()
     {
-        var slowestMs = _reportedMs.Length == 0 ? -1 : long.MaxValue;
-        for (var writer = 0; writer < _reportedMs.Length && slowestMs > NextMs; writer++)
+        var slowestMs = _reportedMsByWriter.Length == 0 ? -1 : long.MaxValue;
+        for (var writer = 0; writer < _reportedMsByWriter.Length && slowestMs > NextMs; writer++)
         {
-            var writerMs = Math.Max(_reportedMs[writer], _sentMs.GetValueOrDefault(writer, -1));
+            var writerMs = Math.Max(_reportedMsByWriter[writer], _latestRecordMsByWriter.GetValueOrDefault(writer, -1));
             slowestMs = Math.Min(slowestMs, writerMs);
         }
 

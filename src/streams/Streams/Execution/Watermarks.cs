@@ -14,7 +14,7 @@ internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
     public IReadOnlyList<Watermark> All => _all;
 
     /// <summary>The lowest watermark: steps close no window beyond it. <see cref="long.MaxValue"/> if the task reads no timed topic.</summary>
-    public long LimitMs => Lowest(topicNumbers: null);
+    public long LimitMs => GetLowestTimeMs(topicNumbers: null);
 
     /// <summary>The latest time of the writer of the current record; -1 where that is not known.</summary>
     public long WriterMs { get; set; } = -1;
@@ -29,7 +29,7 @@ internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
     public bool AwaitLookahead => Array.Exists(_all, static watermark => watermark.AwaitsLookahead);
 
     /// <returns>The timed topic that the step writes to; null if it writes to another kind of topic.</returns>
-    public TimedTopic? WrittenBy(string step) => topics.FirstOrDefault(topic => topic.Sink?.Name == step);
+    public TimedTopic? FindTopicWrittenBy(string step) => topics.FirstOrDefault(topic => topic.Sink?.Name == step);
 
     /// <summary>Adds a watermark for a partition that the task starts to read.</summary>
     /// <returns>Null if the partition does not belong to a timed topic.</returns>
@@ -56,7 +56,7 @@ internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
     }
 
     /// <param name="topicNumbers">The numbers of the topics that count; null for all.</param>
-    public long Lowest(IReadOnlySet<int>? topicNumbers)
+    public long GetLowestTimeMs(IReadOnlySet<int>? topicNumbers)
     {
         var lowestMs = long.MaxValue;
         foreach (var watermark in _all)
@@ -71,5 +71,5 @@ internal sealed class Watermarks(IReadOnlyList<TimedTopic> topics)
     }
 
     /// <summary>The numbers of the topics whose records reach a topic.</summary>
-    public IReadOnlySet<int> Feeding(TimedTopic topic) => topics.Where(topic.IsFedBy).Select(other => other.Number).ToHashSet();
+    public IReadOnlySet<int> GetUpstreamTopicNumbers(TimedTopic topic) => topics.Where(topic.IsFedBy).Select(other => other.Number).ToHashSet();
 }

@@ -14,11 +14,11 @@ internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
     private readonly Queue<Entry> _ready = new();
 
     /// <summary>The keys that have a running or ready call, each with the records that wait behind it.</summary>
-    private readonly Dictionary<byte[], Queue<Entry>> _byKey = new(ByteKeys.Instance);
+    private readonly Dictionary<byte[], Queue<Entry>> _waitingByKey = new(ByteKeys.Instance);
 
     private TaskContext _context = null!;
-    private int _running;
-    private int _unfinished;
+    private int _runningCount;
+    private int _unfinishedCount;
 
     public override bool MakesCalls => true;
 
@@ -26,7 +26,7 @@ internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
 
     public override void Receive(in Record<TKey, TValue> record)
     {
-        _unfinished++;
+        _unfinishedCount++;
         byte[]? key = null;
         if (record.HasKey)
         {
@@ -39,17 +39,17 @@ internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
         {
             _ready.Enqueue(entry);
         }
-        else if (_byKey.TryGetValue(key, out var waiting))
+        else if (_waitingByKey.TryGetValue(key, out var waiting))
         {
             waiting.Enqueue(entry);
         }
         else
         {
-            _byKey.Add(key, new Queue<Entry>());
+            _waitingByKey.Add(key, new Queue<Entry>());
             _ready.Enqueue(entry);
         }
 
-        BeginReady();
+        StartReadyCalls();
     }
 
     public override void Close()
@@ -58,29 +58,29 @@ internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
         _closing.Dispose();
     }
 
-    private void BeginReady()
+    private void StartReadyCalls()
     {
-        while (_running < options.Limit && _ready.TryDequeue(out var entry))
+        while (_runningCount < options.Limit && _ready.TryDequeue(out var entry))
         {
-            _running++;
-            Begin(entry);
+            _runningCount++;
+            StartCall(entry);
         }
 
-        _context.Calls.SetFull(this, _unfinished >= options.MaxPending);
+        _context.Calls.SetFull(this, _unfinishedCount >= options.MaxPending);
     }
 
-    private void Begin(Entry entry)
+    private void StartCall(Entry entry)
     {
         var cancellation = _closing.Token;
         _context.Calls.Begin();
         // Run the whole call on the thread pool, even the part before its first await, so that it cannot block the task's other records.
-        Task.Run(() => CallAsync(entry.Record, cancellation), CancellationToken.None)
+        Task.Run(() => CallWithTimeoutAsync(entry.Record, cancellation), CancellationToken.None)
             .ContinueWith(
-                ended => _context.Calls.End(entry.Call, () => End(entry, ended)), CancellationToken.None,
+                ended => _context.Calls.End(entry.Call, () => HandleCallResult(entry, ended)), CancellationToken.None,
                 TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
     }
 
-    private async Task<Record<TNewKey, TNewValue>> CallAsync(Record<TKey, TValue> record, CancellationToken closing)
+    private async Task<Record<TNewKey, TNewValue>> CallWithTimeoutAsync(Record<TKey, TValue> record, CancellationToken closing)
     {
         if (options.Timeout is not { } timeout)
         {
@@ -100,7 +100,7 @@ internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
         }
     }
 
-    private void End(Entry entry, Task<Record<TNewKey, TNewValue>> attempt)
+    private void HandleCallResult(Entry entry, Task<Record<TNewKey, TNewValue>> attempt)
     {
         if (ShouldRetry(entry, attempt))
         {
@@ -108,21 +108,21 @@ internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
             return;
         }
 
-        _running--;
-        _unfinished--;
+        _runningCount--;
+        _unfinishedCount--;
         if (entry.Key is not null)
         {
-            if (_byKey[entry.Key].TryDequeue(out var next))
+            if (_waitingByKey[entry.Key].TryDequeue(out var next))
             {
                 _ready.Enqueue(next);
             }
             else
             {
-                _byKey.Remove(entry.Key);
+                _waitingByKey.Remove(entry.Key);
             }
         }
 
-        BeginReady();
+        StartReadyCalls();
         Forward(attempt.GetAwaiter().GetResult());
     }
 
@@ -146,13 +146,13 @@ internal sealed class AsyncStep<TKey, TValue, TNewKey, TNewValue>(
     {
         entry.Call.IsDone = false;
         entry.Failures++;
-        var backOff = options.BackOffAfter(entry.Failures);
+        var backOff = options.GetBackOff(entry.Failures);
         IDisposable schedule = null!;
         schedule = _context.CallRetries.Add(backOff, PunctuationTime.Clock, _context.StreamTimeMs, _ =>
         {
             // Schedules are periodic, and a retry must run only once.
             schedule.Dispose();
-            Begin(entry);
+            StartCall(entry);
         });
     }
 

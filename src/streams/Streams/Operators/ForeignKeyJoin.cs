@@ -34,12 +34,12 @@ internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
 
     /// <summary>Subscribes an existing entry again, and requests a response even if it has no partner.</summary>
     /// <returns>False if it has no foreign key, and so gets no response.</returns>
-    public bool AskAgain(in Record<TKey, TValue> entry)
+    public bool TryResubscribe(in Record<TKey, TValue> entry)
     {
         var key = Maybe.Of(foreignKey(entry.Key, entry.Value));
         if (key.Has)
         {
-            Send(entry, key, SubscriptionKind.Respond, HashOf(entry.Value));
+            SendSubscription(entry, key, SubscriptionKind.Respond, HashValue(entry.Value));
         }
 
         return key.Has;
@@ -58,10 +58,10 @@ internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
         var oldForeignKey = change.Old.Has ? Maybe.Of(foreignKey(record.Key, change.Old.Value)) : default;
         _context.IsOnOldValue = false;
         var newForeignKey = change.New.Has ? Maybe.Of(foreignKey(record.Key, change.New.Value)) : default;
-        UInt128? hash = change.New.Has ? HashOf(change.New.Value) : null;
+        UInt128? hash = change.New.Has ? HashValue(change.New.Value) : null;
 
         // In a left join, an entry without a foreign key has a result too, so it asks for a response under a null key.
-        var unsubscribes = oldForeignKey.Has && !AreEqual(oldForeignKey, newForeignKey);
+        var unsubscribes = oldForeignKey.Has && !AreKeysEqual(oldForeignKey, newForeignKey);
         var hasOrHadValue = change.New.Has || change.Old.Has;
         var needsLeftResult = isLeft && hasOrHadValue;
         var subscribes = newForeignKey.Has || needsLeftResult;
@@ -69,14 +69,14 @@ internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
         {
             // Only the last message of a change gets a response.
             var kind = subscribes ? SubscriptionKind.Forget : SubscriptionKind.ForgetAndRespond;
-            Send(record, oldForeignKey, kind, hash);
+            SendSubscription(record, oldForeignKey, kind, hash);
         }
 
         if (subscribes)
         {
             // An inner join needs a response without a value only to delete the result of the previous foreign key.
             var kind = isLeft || unsubscribes ? SubscriptionKind.Respond : SubscriptionKind.RespondIfFound;
-            Send(record, newForeignKey, kind, hash);
+            SendSubscription(record, newForeignKey, kind, hash);
         }
         else if (change.New.Has)
         {
@@ -84,20 +84,20 @@ internal sealed class ForeignKeySend<TKey, TValue, TOtherKey>(
         }
     }
 
-    private void Send<T>(in Record<TKey, T> record, in Maybe<TOtherKey> key, SubscriptionKind kind, UInt128? hash)
+    private void SendSubscription<T>(in Record<TKey, T> record, in Maybe<TOtherKey> key, SubscriptionKind kind, UInt128? hash)
     {
         var subscription = new ForeignKeySubscription<TKey>(hash, kind, record.Key, _context.Id.Partition);
         var value = new Maybe<ForeignKeySubscription<TKey>>(subscription);
         Forward(new Record<TOtherKey, ForeignKeySubscription<TKey>>(key, value, record.TimestampMs, record.Headers));
     }
 
-    private UInt128 HashOf(TValue value)
+    private UInt128 HashValue(TValue value)
     {
         using var bytes = _values.Write(value);
         return Murmur3.Hash(bytes.Span);
     }
 
-    private bool AreEqual(in Maybe<TOtherKey> oldKey, in Maybe<TOtherKey> newKey)
+    private bool AreKeysEqual(in Maybe<TOtherKey> oldKey, in Maybe<TOtherKey> newKey)
     {
         if (!newKey.Has)
         {
@@ -130,17 +130,17 @@ internal sealed class Subscribers<TKey, TOtherKey>(string store, SerdeBytes<TKey
         using var key = keys.Write(subscription.Key);
         var isForgotten = subscription.Kind is SubscriptionKind.Forget or SubscriptionKind.ForgetAndRespond;
         var value = isForgotten ? default : new Maybe<ForeignKeySubscription<TKey>>(subscription);
-        _store.Put([.. PrefixOf(otherKey), .. key.Span], value, timestampMs);
+        _store.Put([.. CreateKeyPrefix(otherKey), .. key.Span], value, timestampMs);
     }
 
-    public IEnumerable<ForeignKeySubscription<TKey>> Of(TOtherKey otherKey)
+    public IEnumerable<ForeignKeySubscription<TKey>> FindSubscriptions(TOtherKey otherKey)
     {
-        var prefix = PrefixOf(otherKey);
-        return ((IReadOnlyKeyValueStore<byte[], ForeignKeySubscription<TKey>>)_store).Range(prefix, After(prefix))
+        var prefix = CreateKeyPrefix(otherKey);
+        return ((IReadOnlyKeyValueStore<byte[], ForeignKeySubscription<TKey>>)_store).Range(prefix, GetPrefixUpperBound(prefix))
             .Where(entry => entry.Key.AsSpan().StartsWith(prefix)).Select(entry => entry.Value);
     }
 
-    private byte[] PrefixOf(TOtherKey otherKey)
+    private byte[] CreateKeyPrefix(TOtherKey otherKey)
     {
         using var bytes = otherKeys.Write(otherKey);
         var prefix = new byte[sizeof(int) + bytes.Span.Length];
@@ -152,7 +152,7 @@ internal sealed class Subscribers<TKey, TOtherKey>(string store, SerdeBytes<TKey
     /// <summary>
     /// The first key after all keys with this prefix. It always exists, because the prefix starts with a length of at most 0x7fffffff.
     /// </summary>
-    private static byte[] After(byte[] prefix)
+    private static byte[] GetPrefixUpperBound(byte[] prefix)
     {
         var last = prefix.AsSpan().LastIndexOfAnyExcept((byte)0xff);
         var after = prefix[..(last + 1)];
@@ -239,7 +239,7 @@ internal sealed class ForeignKeyChange<TKey, TOtherKey, TOther>(Subscribers<TKey
             return;
         }
 
-        foreach (var subscription in subscribers.Of(record.Key))
+        foreach (var subscription in subscribers.FindSubscriptions(record.Key))
         {
             var result = new SubscriptionResponse<TOther>(subscription.Hash, record.Value.New, subscription.Partition);
             Forward(new Record<TKey, SubscriptionResponse<TOther>>(
@@ -269,7 +269,7 @@ internal sealed class ForeignKeyResult<TKey, TValue, TOther, TResult>(
     public override void Receive(in Record<TKey, SubscriptionResponse<TOther>> record)
     {
         var entry = table.Get(record.Key);
-        if (record.Value.Hash != HashOf(entry.Maybe))
+        if (record.Value.Hash != HashValue(entry.Maybe))
         {
             _context.Drop(DroppedRecords.Superseded);
             var deletesResult = !isLeft && !record.Value.Value.Has;
@@ -305,7 +305,7 @@ internal sealed class ForeignKeyResult<TKey, TValue, TOther, TResult>(
         Forward(response.With(default(Maybe<TResult>)));
     }
 
-    private UInt128? HashOf(in Maybe<TValue> value)
+    private UInt128? HashValue(in Maybe<TValue> value)
     {
         if (!value.Has)
         {

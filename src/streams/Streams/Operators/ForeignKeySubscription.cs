@@ -37,12 +37,12 @@ internal readonly record struct SubscriptionResponse<TValue>(UInt128? Hash, Mayb
 /// <remarks>In the first byte, the highest bit says that there is no hash, and the others are the version.</remarks>
 internal static class SubscriptionFormat
 {
-    private const byte NoHash = 0x80;
+    private const byte NoHashFlag = 0x80;
     private const int HashBytes = 16;
 
-    public static void WriteStart(IBufferWriter<byte> destination, byte version, UInt128? hash)
+    public static void WriteVersion(IBufferWriter<byte> destination, byte version, UInt128? hash)
     {
-        var firstByte = hash is null ? (byte)(version | NoHash) : version;
+        var firstByte = hash is null ? (byte)(version | NoHashFlag) : version;
         destination.Write([firstByte]);
     }
 
@@ -55,9 +55,9 @@ internal static class SubscriptionFormat
         }
     }
 
-    public static byte VersionOf(ReadOnlySpan<byte> bytes, byte latest)
+    public static byte ReadVersion(ReadOnlySpan<byte> bytes, byte latest)
     {
-        var version = (byte)(bytes[0] & ~NoHash);
+        var version = (byte)(bytes[0] & ~NoHashFlag);
         if (version > latest)
         {
             throw new FormatException($"A message of a foreign-key join has version {version}, and {latest} is the latest that is known here.");
@@ -68,7 +68,7 @@ internal static class SubscriptionFormat
 
     public static UInt128? ReadHash(ReadOnlySpan<byte> bytes, ref int offset)
     {
-        if ((bytes[0] & NoHash) != 0)
+        if ((bytes[0] & NoHashFlag) != 0)
         {
             return null;
         }
@@ -97,7 +97,7 @@ internal sealed class SubscriptionSerde<TKey>(ISerde<TKey> keys, string topic) :
     public void Write(ForeignKeySubscription<TKey> value, IBufferWriter<byte> destination)
     {
         var version = value.Partition is null ? (byte)0 : (byte)1;
-        SubscriptionFormat.WriteStart(destination, version, value.Hash);
+        SubscriptionFormat.WriteVersion(destination, version, value.Hash);
         destination.Write([(byte)value.Kind]);
         SubscriptionFormat.WriteHash(destination, value.Hash);
         _keys.WriteTo(value.Key, destination);
@@ -110,7 +110,7 @@ internal sealed class SubscriptionSerde<TKey>(ISerde<TKey> keys, string topic) :
 
     public ForeignKeySubscription<TKey> Read(ReadOnlySpan<byte> bytes)
     {
-        var hasPartition = SubscriptionFormat.VersionOf(bytes, latest: 1) > 0;
+        var hasPartition = SubscriptionFormat.ReadVersion(bytes, latest: 1) > 0;
         var offset = 2;
         var hash = SubscriptionFormat.ReadHash(bytes, ref offset);
         var keyEnd = hasPartition ? bytes.Length - sizeof(int) : bytes.Length;
@@ -135,7 +135,7 @@ internal sealed class SubscriptionResponseSerde<TValue>(ISerde<TValue> values, s
 
     public void Write(SubscriptionResponse<TValue> value, IBufferWriter<byte> destination)
     {
-        SubscriptionFormat.WriteStart(destination, version: 0, value.Hash);
+        SubscriptionFormat.WriteVersion(destination, version: 0, value.Hash);
         SubscriptionFormat.WriteHash(destination, value.Hash);
         if (value.Value.Has)
         {
@@ -145,7 +145,7 @@ internal sealed class SubscriptionResponseSerde<TValue>(ISerde<TValue> values, s
 
     public SubscriptionResponse<TValue> Read(ReadOnlySpan<byte> bytes)
     {
-        _ = SubscriptionFormat.VersionOf(bytes, latest: 0);
+        _ = SubscriptionFormat.ReadVersion(bytes, latest: 0);
         var offset = 1;
         var hash = SubscriptionFormat.ReadHash(bytes, ref offset);
         var value = offset == bytes.Length ? default : new Maybe<TValue>(_values.Read(bytes[offset..]));

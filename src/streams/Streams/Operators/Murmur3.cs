@@ -20,34 +20,34 @@ internal static class Murmur3
         var rest = data;
         for (; rest.Length >= 16; rest = rest[16..])
         {
-            h1 ^= Mix1(BinaryPrimitives.ReadUInt64LittleEndian(rest));
+            h1 ^= MixFirstWord(BinaryPrimitives.ReadUInt64LittleEndian(rest));
             h1 = ((BitOperations.RotateLeft(h1, 27) + h2) * 5) + 0x52dce729;
-            h2 ^= Mix2(BinaryPrimitives.ReadUInt64LittleEndian(rest[8..]));
+            h2 ^= MixSecondWord(BinaryPrimitives.ReadUInt64LittleEndian(rest[8..]));
             h2 = ((BitOperations.RotateLeft(h2, 31) + h1) * 5) + 0x38495ab5;
         }
 
         Span<byte> tail = stackalloc byte[16];
         tail.Clear();
         rest.CopyTo(tail);
-        h1 ^= Mix1(BinaryPrimitives.ReadUInt64LittleEndian(tail));
-        h2 ^= Mix2(BinaryPrimitives.ReadUInt64LittleEndian(tail[8..]));
+        h1 ^= MixFirstWord(BinaryPrimitives.ReadUInt64LittleEndian(tail));
+        h2 ^= MixSecondWord(BinaryPrimitives.ReadUInt64LittleEndian(tail[8..]));
 
         h1 ^= (ulong)data.Length;
         h2 ^= (ulong)data.Length;
         h1 += h2;
         h2 += h1;
-        h1 = Finish(h1);
-        h2 = Finish(h2);
+        h1 = ApplyFinalMix(h1);
+        h2 = ApplyFinalMix(h2);
         h1 += h2;
         h2 += h1;
         return new UInt128(h1, h2);
     }
 
-    private static ulong Mix1(ulong block) => BitOperations.RotateLeft(block * C1, 31) * C2;
+    private static ulong MixFirstWord(ulong block) => BitOperations.RotateLeft(block * C1, 31) * C2;
 
-    private static ulong Mix2(ulong block) => BitOperations.RotateLeft(block * C2, 33) * C1;
+    private static ulong MixSecondWord(ulong block) => BitOperations.RotateLeft(block * C2, 33) * C1;
 
-    private static ulong Finish(ulong hash)
+    private static ulong ApplyFinalMix(ulong hash)
     {
         hash ^= hash >> 33;
         hash *= 0xff51afd7ed558ccd;

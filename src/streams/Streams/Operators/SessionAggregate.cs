@@ -31,7 +31,7 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
         _store = context.Store<SessionStore<TKey, TResult>>(aggregation.Store);
         _context = context;
         _latestMs = context.StepTimes.Restore(Name, () => _latestMs);
-        _expiredBeforeMs = _store.ExpiredBeforeMs(Math.Min(context.StreamTimeMs, context.Watermarks.LimitMs));
+        _expiredBeforeMs = _store.GetExpiredBeforeMs(Math.Min(context.StreamTimeMs, context.Watermarks.LimitMs));
         _emittedUntilMs = context.EmittedUntilMs.GetValueOrDefault(aggregation.Store);
     }
 
@@ -46,7 +46,7 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
         _latestMs = Math.Max(_latestMs, record.TimestampMs);
         CloseDueSessions(_context.Watermarks.LimitMs, record.Headers);
         var closedUntilMs = Math.Min(_latestMs, _context.Watermarks.LateLimitMs) - _closesAfterMs;
-        Add(record, closedUntilMs);
+        AddToSession(record, closedUntilMs);
     }
 
     public override void CloseDue(long limitMs) => CloseDueSessions(limitMs, []);
@@ -61,11 +61,11 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
             {
                 try
                 {
-                    Forward(headers, key, value, default);
+                    ForwardChange(headers, key, value, default);
                 }
                 catch (Exception e) when (e is not StreamsException)
                 {
-                    _context.Skip(e);
+                    _context.SkipOrThrow(e);
                 }
             }
 
@@ -73,15 +73,15 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
             _context.EmittedUntilMs[aggregation.Store] = closedUntilMs;
         }
 
-        _store.Limit(limitMs);
+        _store.SetExpiryLimit(limitMs);
     }
 
     /// <summary>A record's session spans the record and all sessions within the gap of it, and replaces those (KIP-94).</summary>
-    private void Add(in Record<TKey, TValue> record, long closedUntilMs)
+    private void AddToSession(in Record<TKey, TValue> record, long closedUntilMs)
     {
         var key = record.Key;
         var timeMs = record.TimestampMs;
-        var fromMs = Math.Max(timeMs - _gapMs, _store.FirstFor(_context.Watermarks));
+        var fromMs = Math.Max(timeMs - _gapMs, _store.GetFirstVisibleMs(_context.Watermarks));
         var toMs = Milliseconds.Add(timeMs, _gapMs);
         var neighbours = _store.Find(key, fromMs, toMs);
         var session = new Window(timeMs, timeMs);
@@ -116,24 +116,24 @@ internal sealed class SessionAggregate<TKey, TValue, TResult>(SessionAggregation
             foreach (var (window, value) in neighbours)
             {
                 _store.Put(key, window, default, timeMs);
-                Update(record, window, default, new Maybe<TResult>(value));
+                EmitUpdate(record, window, default, new Maybe<TResult>(value));
             }
         }
 
         _store.Put(key, session, result, timeMs);
-        Update(record, session, result, default);
+        EmitUpdate(record, session, result, default);
     }
 
-    private void Update(in Record<TKey, TValue> record, Window window, in Maybe<TResult> value, in Maybe<TResult> old)
+    private void EmitUpdate(in Record<TKey, TValue> record, Window window, in Maybe<TResult> value, in Maybe<TResult> old)
     {
         if (aggregation.Emit == EmitStrategy.OnWindowUpdate)
         {
             var oldValue = aggregation.View.SendsOldValues ? old : default;
-            Forward(record.Headers, new Windowed<TKey>(record.Key, window), value, oldValue);
+            ForwardChange(record.Headers, new Windowed<TKey>(record.Key, window), value, oldValue);
         }
     }
 
-    private void Forward(
+    private void ForwardChange(
         IReadOnlyList<KeyValuePair<string, byte[]?>> headers, in Windowed<TKey> key, in Maybe<TResult> value, in Maybe<TResult> old)
     {
         var change = new Maybe<Change<TResult>>(new Change<TResult>(value, old));

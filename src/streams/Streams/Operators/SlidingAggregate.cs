@@ -9,7 +9,7 @@ namespace Milena.Streams;
 internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregation<TKey, TValue, TResult> aggregation, long differenceMs, long graceMs)
     : WindowedAggregate<TKey, TValue, TResult>(aggregation, differenceMs, graceMs)
 {
-    private const string Closed = "its window is closed";
+    private const string WindowClosedReason = "its window is closed";
 
     // A field, so that a record allocates no list.
     private readonly List<Step> _steps = [];
@@ -41,27 +41,27 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregatio
 
     protected override void Add(in Record<TKey, TValue> record)
     {
-        if (IsClosed(record.TimestampMs))
+        if (IsWindowClosed(record.TimestampMs))
         {
-            Context.Drop(Closed);
+            Context.Drop(WindowClosedReason);
             return;
         }
 
-        FindSteps(record.Key, entryMs: Math.Max(0, record.TimestampMs - SizeMs), exitMs: record.TimestampMs + 1);
-        _steps.Sort(record.TimestampMs < SizeMs ? CompareNearEpoch : Compare);
+        CollectAffectedSteps(record.Key, entryMs: Math.Max(0, record.TimestampMs - SizeMs), exitMs: record.TimestampMs + 1);
+        _steps.Sort(record.TimestampMs < SizeMs ? CompareEmitOrderNearEpoch : CompareEmitOrder);
         foreach (var (kind, startMs, aggregate) in _steps)
         {
             if (kind == StepKind.Exit)
             {
-                Put(record, startMs, aggregate, default);
+                StoreAndEmit(record, startMs, aggregate, default);
             }
-            else if (IsClosed(startMs))
+            else if (IsWindowClosed(startMs))
             {
-                Context.Drop(Closed);
+                Context.Drop(WindowClosedReason);
             }
             else
             {
-                Update(record, startMs, aggregate);
+                AddToWindow(record, startMs, aggregate);
             }
         }
     }
@@ -69,9 +69,9 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregatio
     protected override long LastStartBefore(long closedUntilMs) => closedUntilMs <= SizeMs ? -1 : closedUntilMs - SizeMs - 1;
 
     // The order of one record's updates is visible downstream, so both orders are those that Kafka Streams shows.
-    private static int Compare(Step left, Step right) => (left.Kind, -left.StartMs).CompareTo((right.Kind, -right.StartMs));
+    private static int CompareEmitOrder(Step left, Step right) => (left.Kind, -left.StartMs).CompareTo((right.Kind, -right.StartMs));
 
-    private static int CompareNearEpoch(Step left, Step right)
+    private static int CompareEmitOrderNearEpoch(Step left, Step right)
     {
         return GetSortKey(left).CompareTo(GetSortKey(right));
 
@@ -79,16 +79,16 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregatio
     }
 
     /// <summary>The aggregate of the window with this start, from the last stored window that starts no later.</summary>
-    private static Stamped<TResult> AggregateAt(long startMs, in Stamped<TResult> stored) => stored.TimestampMs >= startMs ? stored : default;
+    private static Stamped<TResult> GetAggregateAt(long startMs, in Stamped<TResult> stored) => stored.TimestampMs >= startMs ? stored : default;
 
-    private bool IsClosed(long startMs) => Milliseconds.Add(startMs, SizeMs) < ClosedUntilMs;
+    private bool IsWindowClosed(long startMs) => Milliseconds.Add(startMs, SizeMs) < ClosedUntilMs;
 
     /// <summary>Lists the steps that a record changes or creates, with their aggregates before the record.</summary>
-    private void FindSteps(TKey key, long entryMs, long exitMs)
+    private void CollectAffectedSteps(TKey key, long entryMs, long exitMs)
     {
         _steps.Clear();
         // A window that starts more than its size before the entry shares no record with the windows from there on.
-        var stored = Store.Fetch(key, Math.Max(Math.Max(0, entryMs - SizeMs), Store.FirstFor(Context.Watermarks)), exitMs);
+        var stored = Store.Fetch(key, Math.Max(Math.Max(0, entryMs - SizeMs), Store.GetFirstVisibleMs(Context.Watermarks)), exitMs);
         Stamped<TResult> atEntry = default;
         Stamped<TResult> atExit = default;
         for (var i = 0; i < stored.Count; i++)
@@ -113,8 +113,8 @@ internal sealed class SlidingAggregate<TKey, TValue, TResult>(WindowedAggregatio
             AddStepUnlessStored(StepKind.Gap, gapMs, default);
         }
 
-        AddStepUnlessStored(StepKind.Entry, entryMs, AggregateAt(entryMs, atEntry));
-        if (AggregateAt(exitMs, atExit).Has)
+        AddStepUnlessStored(StepKind.Entry, entryMs, GetAggregateAt(entryMs, atEntry));
+        if (GetAggregateAt(exitMs, atExit).Has)
         {
             AddStepUnlessStored(StepKind.Exit, exitMs, atExit);
         }

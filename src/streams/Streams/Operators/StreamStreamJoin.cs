@@ -19,7 +19,7 @@ internal sealed class JoinWindow<TKey, TValue>(string store) : Operator<TKey, TV
         Forward(record);
         if (record.HasKey)
         {
-            _store.Limit(_watermarks.LimitMs);
+            _store.SetExpiryLimit(_watermarks.LimitMs);
             _store.Add(record.Key, record.MaybeValue, record.TimestampMs);
         }
     }
@@ -40,8 +40,8 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
     private readonly long _afterMs = isThis ? windows.AfterMs : windows.BeforeMs;
     private readonly SerdeBytes<TValue> _values = new(values, unmatchedStoreName ?? "", isKey: false);
     private readonly SerdeBytes<TOther> _otherValues = new(otherValues, unmatchedStoreName ?? "", isKey: false);
-    private JoinWindowStore<TKey, TOther> _others = null!;
-    private UnmatchedStore<TKey>? _unmatched;
+    private JoinWindowStore<TKey, TOther> _otherStore = null!;
+    private UnmatchedStore<TKey>? _unmatchedStore;
     private TaskContext _context = null!;
 
     private enum Outcome
@@ -53,28 +53,28 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
     }
 
     /// <summary>The time that decides whether a waiting record can still get a partner.</summary>
-    private long NowMs => Math.Min(_unmatched!.LatestMs, _context.Watermarks.LimitMs);
+    private long NowMs => Math.Min(_unmatchedStore!.LatestMs, _context.Watermarks.LimitMs);
 
     public override void Open(TaskContext context)
     {
         _context = context;
-        _others = context.Store<JoinWindowStore<TKey, TOther>>(otherStoreName);
+        _otherStore = context.Store<JoinWindowStore<TKey, TOther>>(otherStoreName);
         if (unmatchedStoreName is not null)
         {
             var store = context.Store<UnmatchedStore<TKey>>(unmatchedStoreName);
-            _unmatched = store;
+            _unmatchedStore = store;
             store.LatestMs = context.StepTimes.Restore(unmatchedStoreName, () => store.LatestMs);
         }
     }
 
     public override void Receive(in Record<TKey, TValue> record)
     {
-        if (_unmatched is not null)
+        if (_unmatchedStore is not null)
         {
-            _unmatched.LatestMs = Math.Max(_unmatched.LatestMs, record.TimestampMs);
+            _unmatchedStore.LatestMs = Math.Max(_unmatchedStore.LatestMs, record.TimestampMs);
         }
 
-        var outcome = Match(record);
+        var outcome = EmitMatches(record);
         switch (outcome)
         {
             case Outcome.Invalid:
@@ -86,7 +86,7 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
             case Outcome.NoPartnerYet when standsAlone:
                 using (var bytes = _values.Write(record.Value))
                 {
-                    _unmatched!.Add(record.Key, record.TimestampMs, isThis, bytes.Span, record.TimestampMs);
+                    _unmatchedStore!.Add(record.Key, record.TimestampMs, isThis, bytes.Span, record.TimestampMs);
                 }
 
                 break;
@@ -95,15 +95,15 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
 
     public override void CloseDue(long limitMs)
     {
-        if (_unmatched is not null)
+        if (_unmatchedStore is not null)
         {
-            var nowMs = Math.Min(_unmatched.LatestMs, limitMs);
-            ForwardClosed(nowMs, nowMs, []);
+            var nowMs = Math.Min(_unmatchedStore.LatestMs, limitMs);
+            EmitExpiredUnmatched(nowMs, nowMs, []);
         }
     }
 
     /// <summary>Emits the record's pairs. Results of the windows that its timestamp closes are older, and so come first.</summary>
-    private Outcome Match(in Record<TKey, TValue> record)
+    private Outcome EmitMatches(in Record<TKey, TValue> record)
     {
         if (!record.HasKey || !record.HasValue)
         {
@@ -111,21 +111,21 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
         }
 
         var timeMs = record.TimestampMs;
-        if (_unmatched is not null && timeMs == _unmatched.LatestMs)
+        if (_unmatchedStore is not null && timeMs == _unmatchedStore.LatestMs)
         {
-            ForwardClosed(NowMs, timeMs, record.Headers);
+            EmitExpiredUnmatched(NowMs, timeMs, record.Headers);
         }
 
         var firstMs = Math.Max(0, timeMs - _beforeMs);
         var lastMs = Math.Max(0, timeMs + _afterMs);
         // A late record does not wait: the other side's store may already have removed its possible partners.
-        var canWait = _unmatched is not null && lastMs >= NowMs;
+        var canWait = _unmatchedStore is not null && lastMs >= NowMs;
         var outcome = canWait ? Outcome.NoPartnerYet : Outcome.NoPartner;
-        var fromMs = Math.Max(firstMs, _others.FirstFor(_context.Watermarks));
-        foreach (var (partnerMs, partner) in _others.Fetch(record.Key, fromMs, lastMs))
+        var fromMs = Math.Max(firstMs, _otherStore.GetFirstVisibleMs(_context.Watermarks));
+        foreach (var (partnerMs, partner) in _otherStore.Fetch(record.Key, fromMs, lastMs))
         {
             outcome = Outcome.Paired;
-            _unmatched?.Remove(record.Key, partnerMs, !isThis, timeMs);
+            _unmatchedStore?.Remove(record.Key, partnerMs, !isThis, timeMs);
             Forward(record.With(Maybe.Of(join(record.Key, record.Value, partner)), Math.Max(timeMs, partnerMs)));
         }
 
@@ -133,14 +133,14 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
     }
 
     /// <summary>Emits the unmatched records of both sides that can no longer get a partner.</summary>
-    private void ForwardClosed(long nowMs, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    private void EmitExpiredUnmatched(long nowMs, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
-        if (_unmatched!.NextMs == long.MaxValue || _unmatched.NextMs + _afterMs + windows.GraceMs >= nowMs)
+        if (_unmatchedStore!.NextMs == long.MaxValue || _unmatchedStore.NextMs + _afterMs + windows.GraceMs >= nowMs)
         {
             return;
         }
 
-        foreach (var closed in _unmatched.FindClosed(nowMs, windows.AfterMs + windows.GraceMs, windows.BeforeMs + windows.GraceMs))
+        foreach (var closed in _unmatchedStore.FindClosed(nowMs, windows.AfterMs + windows.GraceMs, windows.BeforeMs + windows.GraceMs))
         {
             foreach (var value in closed.Values)
             {
@@ -151,12 +151,12 @@ internal sealed class StreamJoinSide<TKey, TValue, TOther, TResult>(
                 }
                 catch (Exception e) when (e is not StreamsException)
                 {
-                    _context.Skip(e);
+                    _context.SkipOrThrow(e);
                 }
             }
 
             // Remove the records only after they were forwarded, so that a task that fails earlier finds them again.
-            _unmatched.Remove(closed.Entry, timestampMs);
+            _unmatchedStore.Remove(closed.Entry, timestampMs);
         }
     }
 

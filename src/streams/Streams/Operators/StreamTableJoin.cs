@@ -42,7 +42,7 @@ internal sealed class StreamTableJoin<TKey, TValue, TTableKey, TTableValue, TRes
             }
         }
 
-        Join(record, key);
+        JoinWithTable(record, key);
     }
 
     /// <summary>Joins the buffered records whose grace period is over.</summary>
@@ -56,11 +56,11 @@ internal sealed class StreamTableJoin<TKey, TValue, TTableKey, TTableValue, TRes
             _context.RecordTimeMs = due.Record.TimestampMs;
             try
             {
-                Join(due.Record, keyOf(due.Record));
+                JoinWithTable(due.Record, keyOf(due.Record));
             }
             catch (Exception e) when (e is not StreamsException)
             {
-                _context.Skip(e);
+                _context.SkipOrThrow(e);
             }
 
             waiting.Remove(due.Entry, currentTimeMs);
@@ -70,7 +70,7 @@ internal sealed class StreamTableJoin<TKey, TValue, TTableKey, TTableValue, TRes
         _context.RecordTimeMs = currentTimeMs;
     }
 
-    private void Join(in Record<TKey, TValue> record, in Maybe<TTableKey> key)
+    private void JoinWithTable(in Record<TKey, TValue> record, in Maybe<TTableKey> key)
     {
         var partner = key.Has ? table.GetAsOf(key.Value, record.TimestampMs) : default;
         if (partner.Has || isLeft)

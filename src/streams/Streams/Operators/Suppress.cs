@@ -34,7 +34,7 @@ internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed
         var nowMs = suppressed.UntilClose ? Math.Min(_latestMs, limitMs) : _latestMs;
         while (_buffer.FirstTimeMs <= nowMs - waitMs)
         {
-            EmitFirst();
+            EmitOldestEntry();
         }
 
         // Skip the limits while the oldest entry only waits for a slower writer. They are sized for live processing; when old data is read, the
@@ -48,13 +48,13 @@ internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed
                         + $"{_buffer.SizeBytes} bytes of at most {_maxBytes}. Allow more, or have it emit early when it is full.");
             }
 
-            EmitFirst();
+            EmitOldestEntry();
         }
 
-        _buffer.Log();
+        _buffer.WriteToChangelog();
     }
 
-    private void EmitFirst()
+    private void EmitOldestEntry()
     {
         var (record, source) = _buffer.PeekFirst();
         // Emit no deletion for a window that was deleted before it closed, because it was never emitted.
@@ -70,7 +70,7 @@ internal sealed class Suppress<TKey, TValue>(string store, Suppressed suppressed
             }
             catch (Exception e) when (e is not StreamsException)
             {
-                _context.Skip(e);
+                _context.SkipOrThrow(e);
             }
 
             _context.Source = currentSource;

@@ -18,10 +18,10 @@ internal sealed class TableJoinSide<TKey, TValue, TOther, TResult>(
     private TaskContext _context = null!;
 
     /// <summary>Whether this side's entries produce a result without a partner.</summary>
-    private bool StandsAlone => kind == JoinKind.Outer || (kind == JoinKind.Left && isThis);
+    private bool EmitsUnmatched => kind == JoinKind.Outer || (kind == JoinKind.Left && isThis);
 
     /// <summary>Whether the other side's entries produce a result without a partner.</summary>
-    private bool OtherStandsAlone => kind == JoinKind.Outer || (kind == JoinKind.Left && !isThis);
+    private bool OtherSideEmitsUnmatched => kind == JoinKind.Outer || (kind == JoinKind.Left && !isThis);
 
     public override void Open(TaskContext context)
     {
@@ -46,21 +46,21 @@ internal sealed class TableJoinSide<TKey, TValue, TOther, TResult>(
 
         var other = others.Get(record.Key);
         var hasOrHadValue = change.New.Has || change.Old.Has;
-        var changesUnmatchedResult = StandsAlone && hasOrHadValue;
+        var changesUnmatchedResult = EmitsUnmatched && hasOrHadValue;
         if (!other.Has && !changesUnmatchedResult)
         {
             return;
         }
 
-        var result = Join(record.Key, change.New, other.Maybe);
-        var old = view.SendsOldValues ? Join(record.Key, change.Old, other.Maybe) : default;
+        var result = JoinValues(record.Key, change.New, other.Maybe);
+        var old = view.SendsOldValues ? JoinValues(record.Key, change.Old, other.Maybe) : default;
         var timestampMs = other.Has ? Math.Max(record.TimestampMs, other.TimestampMs) : record.TimestampMs;
         Forward(record.With(new Maybe<Change<TResult>>(new Change<TResult>(result, old, change.IsLatest)), timestampMs));
     }
 
-    private Maybe<TResult> Join(TKey key, Maybe<TValue> value, Maybe<TOther> other)
+    private Maybe<TResult> JoinValues(TKey key, Maybe<TValue> value, Maybe<TOther> other)
     {
-        var isOtherEnough = other.Has && OtherStandsAlone;
+        var isOtherEnough = other.Has && OtherSideEmitsUnmatched;
         if (!value.Has && !isOtherEnough)
         {
             return default;

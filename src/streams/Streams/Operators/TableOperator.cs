@@ -9,13 +9,13 @@ namespace Milena.Streams;
 internal abstract class TableOperator<TKeyIn, TValueIn, TKeyOut, TValueOut> : Operator<TKeyIn, TValueIn, TKeyOut, Change<TValueOut>>
 {
     /// <summary>In the order of each key's first change, since no entry is removed alone. Null if changes are emitted at once.</summary>
-    private Dictionary<Maybe<TKeyOut>, Record<TKeyOut, Change<TValueOut>>>? _held;
+    private Dictionary<Maybe<TKeyOut>, Record<TKeyOut, Change<TValueOut>>>? _pendingChanges;
 
-    public override void Open(TaskContext context) => _held = context.HoldsUpdates ? new(SameKeys.Instance) : null;
+    public override void Open(TaskContext context) => _pendingChanges = context.HoldsUpdates ? new(SameKeys.Instance) : null;
 
     public sealed override bool Flush()
     {
-        if (_held is not { Count: > 0 } pendingChanges)
+        if (_pendingChanges is not { Count: > 0 } pendingChanges)
         {
             return false;
         }
@@ -32,13 +32,13 @@ internal abstract class TableOperator<TKeyIn, TValueIn, TKeyOut, TValueOut> : Op
 
     protected void Emit(in Record<TKeyOut, Change<TValueOut>> record)
     {
-        if (_held is null)
+        if (_pendingChanges is null)
         {
             Forward(record);
             return;
         }
 
-        ref var pending = ref CollectionsMarshal.GetValueRefOrAddDefault(_held, record.MaybeKey, out var isPending);
+        ref var pending = ref CollectionsMarshal.GetValueRefOrAddDefault(_pendingChanges, record.MaybeKey, out var isPending);
         var old = record.Value.Old;
         var key = record.MaybeKey;
         if (isPending)

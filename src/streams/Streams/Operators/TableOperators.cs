@@ -80,7 +80,7 @@ internal sealed class TableDerive<TKey, TSource, TValue>(
     public override void Receive(in Record<TKey, Change<TSource>> record)
     {
         var change = record.Value;
-        var value = Derive(record.Key, change.New);
+        var value = DeriveValue(record.Key, change.New);
         _context.IsOnOldValue = true;
         var old = GetOldValue(record.Key, change.Old);
         _context.IsOnOldValue = false;
@@ -112,10 +112,10 @@ internal sealed class TableDerive<TKey, TSource, TValue>(
             return default;
         }
 
-        return _store is null ? Derive(key, oldSource) : _store.Get(key).Maybe;
+        return _store is null ? DeriveValue(key, oldSource) : _store.Get(key).Maybe;
     }
 
-    private Maybe<TValue> Derive(TKey key, Maybe<TSource> source) => source.Has ? derive(key, source.Value) : default;
+    private Maybe<TValue> DeriveValue(TKey key, Maybe<TSource> source) => source.Has ? derive(key, source.Value) : default;
 }
 
 internal sealed class TableToStream<TKey, TValue> : Operator<TKey, Change<TValue>, TKey, TValue>
@@ -141,34 +141,34 @@ internal sealed class TableGroup<TKey, TValue, TNewKey, TNewValue>(Func<TKey, TV
         }
 
         _context.IsOnOldValue = true;
-        var (oldKey, oldValue) = Select(record.Key, change.Old);
+        var (oldKey, oldValue) = SelectGroup(record.Key, change.Old);
         _context.IsOnOldValue = false;
-        var (newKey, newValue) = Select(record.Key, change.New);
+        var (newKey, newValue) = SelectGroup(record.Key, change.New);
         if (oldKey.Has && newKey.Has && EqualityComparer<TNewKey>.Default.Equals(oldKey.Value, newKey.Value))
         {
-            Forward(record, newKey, newValue, oldValue);
+            ForwardChange(record, newKey, newValue, oldValue);
             return;
         }
 
         if (oldKey.Has)
         {
-            Forward(record, oldKey, default, oldValue);
+            ForwardChange(record, oldKey, default, oldValue);
         }
 
         if (newKey.Has)
         {
-            Forward(record, newKey, newValue, default);
+            ForwardChange(record, newKey, newValue, default);
         }
     }
 
-    private void Forward(in Record<TKey, Change<TValue>> record, Maybe<TNewKey> key, Maybe<TNewValue> value, Maybe<TNewValue> old)
+    private void ForwardChange(in Record<TKey, Change<TValue>> record, Maybe<TNewKey> key, Maybe<TNewValue> value, Maybe<TNewValue> old)
     {
         var change = new Maybe<Change<TNewValue>>(new Change<TNewValue>(value, old, record.Value.IsLatest));
         Forward(new Record<TNewKey, Change<TNewValue>>(key, change, record.TimestampMs, record.Headers));
     }
 
     /// <returns>No key where there is no entry, or it belongs to no group.</returns>
-    private (Maybe<TNewKey> Key, Maybe<TNewValue> Value) Select(TKey key, Maybe<TValue> value)
+    private (Maybe<TNewKey> Key, Maybe<TNewValue> Value) SelectGroup(TKey key, Maybe<TValue> value)
     {
         if (!value.Has)
         {

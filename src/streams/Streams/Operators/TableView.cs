@@ -70,12 +70,12 @@ internal sealed class SourceView<TKey, TValue>(string store, Action addStore, bo
     {
         get
         {
-            Keep();
+            EnsureStore();
             return base.Stores;
         }
     }
 
-    public void Keep()
+    public void EnsureStore()
     {
         if (!IsStored)
         {
@@ -91,13 +91,13 @@ internal sealed class SourceView<TKey, TValue>(string store, Action addStore, bo
             return false;
         }
 
-        Keep();
+        EnsureStore();
         return base.EnableOldValues(evenIfStored);
     }
 
     public override ValueGetter<TKey, TValue> CreateGetter()
     {
-        Keep();
+        EnsureStore();
         return base.CreateGetter();
     }
 }
@@ -138,11 +138,11 @@ internal sealed class DerivedView<TKey, TSource, TValue>(
     {
         public override void Open(TaskContext context) => source.Open(context);
 
-        public override Stamped<TValue> Get(TKey key) => Derive(key, source.Get(key));
+        public override Stamped<TValue> Get(TKey key) => DeriveValue(key, source.Get(key));
 
-        public override Stamped<TValue> GetAsOf(TKey key, long timestampMs) => Derive(key, source.GetAsOf(key, timestampMs));
+        public override Stamped<TValue> GetAsOf(TKey key, long timestampMs) => DeriveValue(key, source.GetAsOf(key, timestampMs));
 
-        private Stamped<TValue> Derive(TKey key, in Stamped<TSource> found) =>
+        private Stamped<TValue> DeriveValue(TKey key, in Stamped<TSource> found) =>
             found.Has ? new Stamped<TValue>(derive(key, found.Value), found.TimestampMs) : default;
     }
 }

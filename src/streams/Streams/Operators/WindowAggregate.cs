@@ -31,7 +31,7 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
         Store = context.Store<WindowStore<TKey, TResult>>(aggregation.Store);
         Context = context;
         _latestMs = context.StepTimes.Restore(Name, () => _latestMs);
-        _expiredBeforeMs = Store.ExpiredBeforeMs(Math.Min(context.StreamTimeMs, context.Watermarks.LimitMs));
+        _expiredBeforeMs = Store.GetExpiredBeforeMs(Math.Min(context.StreamTimeMs, context.Watermarks.LimitMs));
         if (context.EmittedUntilMs.TryGetValue(aggregation.Store, out var closedUntilMs))
         {
             _emittedStartMs = LastStartBefore(closedUntilMs);
@@ -60,7 +60,7 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
     /// <summary>The start of the last closed window, if all windows that end before this time are closed; negative for none.</summary>
     protected abstract long LastStartBefore(long closedUntilMs);
 
-    protected void Update(in Record<TKey, TValue> record, long startMs, in Stamped<TResult> stored)
+    protected void AddToWindow(in Record<TKey, TValue> record, long startMs, in Stamped<TResult> stored)
     {
         if (startMs < _expiredBeforeMs)
         {
@@ -70,17 +70,17 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
 
         var (result, old) = aggregation.Add(record.Key, record.Value, stored.Maybe);
         var timestamp = stored.Has ? Math.Max(record.TimestampMs, stored.TimestampMs) : record.TimestampMs;
-        Put(record, startMs, new Stamped<TResult>(Maybe.Of(result), timestamp), old);
+        StoreAndEmit(record, startMs, new Stamped<TResult>(Maybe.Of(result), timestamp), old);
     }
 
-    protected void Put(in Record<TKey, TValue> record, long startMs, in Stamped<TResult> value, in Maybe<TResult> old)
+    protected void StoreAndEmit(in Record<TKey, TValue> record, long startMs, in Stamped<TResult> value, in Maybe<TResult> old)
     {
         Store.Put(record.Key, startMs, value.Maybe, value.TimestampMs);
         if (aggregation.Emit == EmitStrategy.OnWindowUpdate)
         {
             var window = new Window(startMs, Milliseconds.Add(startMs, sizeMs));
             var oldValue = aggregation.View.SendsOldValues ? old : default;
-            Forward(record.Headers, new Windowed<TKey>(record.Key, window), value, oldValue);
+            ForwardChange(record.Headers, new Windowed<TKey>(record.Key, window), value, oldValue);
         }
     }
 
@@ -89,13 +89,13 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
         if (aggregation.Emit == EmitStrategy.OnWindowClose)
         {
             // Emit before the store's limit is raised, because the store then removes expired windows.
-            EmitClosed(Math.Min(_latestMs, limitMs) - graceMs, headers);
+            EmitClosedWindows(Math.Min(_latestMs, limitMs) - graceMs, headers);
         }
 
-        Store.Limit(limitMs);
+        Store.SetExpiryLimit(limitMs);
     }
 
-    private void EmitClosed(long closedUntilMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    private void EmitClosedWindows(long closedUntilMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         var lastStart = LastStartBefore(closedUntilMs);
         if (lastStart <= _emittedStartMs)
@@ -107,11 +107,11 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
         {
             try
             {
-                Forward(headers, key, value, default);
+                ForwardChange(headers, key, value, default);
             }
             catch (Exception e) when (e is not StreamsException)
             {
-                Context.Skip(e);
+                Context.SkipOrThrow(e);
             }
         }
 
@@ -119,7 +119,7 @@ internal abstract class WindowedAggregate<TKey, TValue, TResult>(WindowedAggrega
         Context.EmittedUntilMs[aggregation.Store] = closedUntilMs;
     }
 
-    private void Forward(
+    private void ForwardChange(
         IReadOnlyList<KeyValuePair<string, byte[]?>> headers, in Windowed<TKey> key, in Stamped<TResult> value, in Maybe<TResult> old)
     {
         var change = new Maybe<Change<TResult>>(new Change<TResult>(value.Maybe, old));
@@ -153,7 +153,7 @@ internal sealed class WindowAggregate<TKey, TValue, TResult>(
             }
             else
             {
-                Update(record, start, Store.Get(record.Key, start));
+                AddToWindow(record, start, Store.Get(record.Key, start));
             }
         }
     }

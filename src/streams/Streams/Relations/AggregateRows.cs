@@ -22,7 +22,7 @@ internal sealed class AggregateRows<T, TState, TResult>(
     protected override Group Load(byte[] prefix, T first)
     {
         var values = new GroupValues(Store, prefix, isAppendOnly);
-        if (!Store.TryRead(KeyOf(prefix), out var stored))
+        if (!Store.TryRead(BuildStateKey(prefix), out var stored))
         {
             return new Group(prefix, values) { State = aggregator.Create(first) };
         }
@@ -39,7 +39,7 @@ internal sealed class AggregateRows<T, TState, TResult>(
     {
         if (group.Rows + count < 0)
         {
-            throw RelationStore.MissingRow();
+            throw RelationStore.CreateMissingRowError();
         }
 
         group.Rows += count;
@@ -56,10 +56,10 @@ internal sealed class AggregateRows<T, TState, TResult>(
         }
         else if (group.StoredLength > 0)
         {
-            Store.Remove(KeyOf(group.Prefix), group.StoredLength);
+            Store.Remove(BuildStateKey(group.Prefix), group.StoredLength);
         }
 
-        Emit(group.Emitted, result);
+        EmitIfChanged(group.Emitted, result);
     }
 
     private void WriteStateIfChanged(Group group)
@@ -71,7 +71,7 @@ internal sealed class AggregateRows<T, TState, TResult>(
         StateBytes.WriteNumber(value, rowCount);
         _states.WriteTo(group.State, value);
 
-        var stateKey = KeyOf(group.Prefix);
+        var stateKey = BuildStateKey(group.Prefix);
         var isUnchanged = group.StoredLength == value.WrittenCount
             && Store.TryRead(stateKey, out var stored)
             && stored.SequenceEqual(value.WrittenSpan);
@@ -81,7 +81,7 @@ internal sealed class AggregateRows<T, TState, TResult>(
         }
     }
 
-    private void Emit(Maybe<TResult> old, Maybe<TResult> current)
+    private void EmitIfChanged(Maybe<TResult> old, Maybe<TResult> current)
     {
         if (old.Has && current.Has)
         {
@@ -104,7 +104,7 @@ internal sealed class AggregateRows<T, TState, TResult>(
         }
     }
 
-    private ReadOnlySpan<byte> KeyOf(byte[] prefix)
+    private ReadOnlySpan<byte> BuildStateKey(byte[] prefix)
     {
         Store.KeyBuffer.ResetWrittenCount();
         Store.KeyBuffer.Write(prefix);

@@ -17,11 +17,11 @@ internal sealed class ExchangeWriter<T>(string topic, int partitions, GroupKey<T
     private const int MaxRecordBytes = 16 << 10;
 
     private readonly SerdeBytes<T> _rows = new(rows, topic, isKey: false);
-    private readonly ArrayBufferWriter<byte> _key = new();
-    private readonly ArrayBufferWriter<byte>?[] _waiting = new ArrayBufferWriter<byte>?[partitions];
+    private readonly ArrayBufferWriter<byte> _keyBuffer = new();
+    private readonly ArrayBufferWriter<byte>?[] _batchesByPartition = new ArrayBufferWriter<byte>?[partitions];
     private Receiver<int, byte[]> _sink = null!;
     private TaskContext _context = null!;
-    private bool _hasWaiting;
+    private bool _hasUnsentEntries;
 
     public override bool HoldsChanges => true;
 
@@ -33,11 +33,11 @@ internal sealed class ExchangeWriter<T>(string topic, int partitions, GroupKey<T
 
     public void Change(T row, long count)
     {
-        _key.ResetWrittenCount();
-        key.Write(row, _key);
+        _keyBuffer.ResetWrittenCount();
+        key.Write(row, _keyBuffer);
         using var bytes = _rows.Write(row);
-        var partition = Partitioners.Murmur2(topic, _key.WrittenSpan, true, partitions) ?? 0;
-        var entries = Reserve(partition, bytes.Span.Length);
+        var partition = Partitioners.Murmur2(topic, _keyBuffer.WrittenSpan, true, partitions) ?? 0;
+        var entries = GetBatchWithRoom(partition, bytes.Span.Length);
         StateBytes.WriteNumber(entries, count);
         StateBytes.WriteNumber(entries, _context.RecordTimeMs);
         StateBytes.WriteBytes(entries, bytes.Span);
@@ -47,7 +47,7 @@ internal sealed class ExchangeWriter<T>(string topic, int partitions, GroupKey<T
     {
         for (var partition = 0; partition < partitions; partition++)
         {
-            var entries = Reserve(partition, 0);
+            var entries = GetBatchWithRoom(partition, 0);
             StateBytes.WriteNumber(entries, 0);
             StateBytes.WriteNumber(entries, _context.Id.Partition);
             StateBytes.WriteNumber(entries, watermarkMs);
@@ -56,37 +56,37 @@ internal sealed class ExchangeWriter<T>(string topic, int partitions, GroupKey<T
 
     public override bool Flush()
     {
-        if (!_hasWaiting)
+        if (!_hasUnsentEntries)
         {
             return false;
         }
 
-        _hasWaiting = false;
+        _hasUnsentEntries = false;
         for (var partition = 0; partition < partitions; partition++)
         {
-            Send(partition);
+            SendBatch(partition);
         }
 
         return true;
     }
 
-    private ArrayBufferWriter<byte> Reserve(int partition, int bytes)
+    private ArrayBufferWriter<byte> GetBatchWithRoom(int partition, int bytes)
     {
-        if (_waiting[partition] is { } batch && batch.WrittenCount + bytes > MaxRecordBytes)
+        if (_batchesByPartition[partition] is { } batch && batch.WrittenCount + bytes > MaxRecordBytes)
         {
-            Send(partition);
+            SendBatch(partition);
         }
 
-        _hasWaiting = true;
-        return _waiting[partition] ??= new ArrayBufferWriter<byte>();
+        _hasUnsentEntries = true;
+        return _batchesByPartition[partition] ??= new ArrayBufferWriter<byte>();
     }
 
-    private void Send(int partition)
+    private void SendBatch(int partition)
     {
-        if (_waiting[partition] is { WrittenCount: > 0 } entries)
+        if (_batchesByPartition[partition] is { WrittenCount: > 0 } entries)
         {
             var value = new Maybe<byte[]>(entries.WrittenSpan.ToArray());
-            _waiting[partition] = null;
+            _batchesByPartition[partition] = null;
             _sink.Receive(new Record<int, byte[]>(new Maybe<int>(partition), value, Math.Max(0, _context.RecordTimeMs), []));
         }
     }
@@ -126,7 +126,7 @@ internal sealed class ExchangeReader<T>(RowOutput<T> output, string topic, int w
         var writer = StateBytes.ReadNumber(ref entries);
         if (writer >= writers)
         {
-            throw RelationStore.MorePartitions(writers);
+            throw RelationStore.CreatePartitionCountError(writers);
         }
 
         _watermarksMs[writer] = StateBytes.ReadNumber(ref entries);

@@ -18,18 +18,18 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
     where TGroup : class
 {
     private const int MaxCachedBytes = 4 << 20;
-    private const int GroupBytes = 256;
+    private const int GroupOverheadBytes = 256;
     private const int MsPerSecond = 1000;
 
     private readonly Dictionary<byte[], TGroup>.AlternateLookup<ReadOnlySpan<byte>> _groups =
         new Dictionary<byte[], TGroup>(ByteKeys.Instance).GetAlternateLookup<ReadOnlySpan<byte>>();
 
-    private readonly ArrayBufferWriter<byte> _key = new();
-    private readonly ArrayBufferWriter<byte> _prefix = new();
+    private readonly ArrayBufferWriter<byte> _keyBuffer = new();
+    private readonly ArrayBufferWriter<byte> _prefixBuffer = new();
 
     /// <summary>The seconds in which the groups of the store close.</summary>
-    private readonly SortedSet<long> _closings = [];
-    private bool _isSurplus;
+    private readonly SortedSet<long> _closingSeconds = [];
+    private bool _isBeyondPartitionCount;
 
     public sealed override bool HoldsChanges => true;
 
@@ -40,12 +40,12 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
     public sealed override void Open(TaskContext context)
     {
         Store = RelationStore.Open(context, store);
-        _isSurplus = context.Id.Partition >= Output.Partitions;
+        _isBeyondPartitionCount = context.Id.Partition >= Output.Partitions;
         if (key.ClosesAtMs is not null)
         {
-            foreach (var storedKey in Store.KeysUpTo(null))
+            foreach (var storedKey in Store.ScanKeysUpTo(null))
             {
-                _closings.Add(FlipSignBit(BinaryPrimitives.ReadInt64BigEndian(storedKey)));
+                _closingSeconds.Add(FlipSignBit(BinaryPrimitives.ReadInt64BigEndian(storedKey)));
             }
         }
     }
@@ -53,10 +53,10 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
     public sealed override void Change(T row, long count)
     {
         long? closingSecond = key.ClosesAtMs is null ? null : key.ClosesAtMs(row) / MsPerSecond;
-        var prefix = PrefixOf(row, closingSecond);
+        var prefix = BuildGroupPrefix(row, closingSecond);
         if (!_groups.TryGetValue(prefix, out var group))
         {
-            group = Begin(prefix.ToArray(), row, closingSecond);
+            group = LoadIntoCache(prefix.ToArray(), row, closingSecond);
         }
 
         Apply(group, row, count);
@@ -111,51 +111,51 @@ internal abstract class GroupedStep<T, TGroup, TResult>(RowOutput<TResult> outpu
             firstOpenSecond--;
         }
 
-        if (_closings.Count == 0 || _closings.Min >= firstOpenSecond)
+        if (_closingSeconds.Count == 0 || _closingSeconds.Min >= firstOpenSecond)
         {
             return;
         }
 
         var firstOpenKey = new byte[sizeof(long)];
         BinaryPrimitives.WriteInt64BigEndian(firstOpenKey, FlipSignBit(firstOpenSecond));
-        foreach (var closedKey in Store.KeysUpTo(firstOpenKey))
+        foreach (var closedKey in Store.ScanKeysUpTo(firstOpenKey))
         {
             Store.Remove(closedKey);
         }
 
-        _closings.RemoveWhere(second => second < firstOpenSecond);
+        _closingSeconds.RemoveWhere(second => second < firstOpenSecond);
     }
 
-    private TGroup Begin(byte[] prefix, T first, long? closingSecond)
+    private TGroup LoadIntoCache(byte[] prefix, T first, long? closingSecond)
     {
-        if (_isSurplus)
+        if (_isBeyondPartitionCount)
         {
-            throw RelationStore.MorePartitions(Output.Partitions);
+            throw RelationStore.CreatePartitionCountError(Output.Partitions);
         }
 
         if (closingSecond is { } second)
         {
-            _closings.Add(second);
+            _closingSeconds.Add(second);
         }
 
-        Store.CachedBytes += GroupBytes;
+        Store.CachedBytes += GroupOverheadBytes;
         var group = Load(prefix, first);
         _groups.Dictionary[prefix] = group;
         return group;
     }
 
-    private ReadOnlySpan<byte> PrefixOf(T row, long? closingSecond)
+    private ReadOnlySpan<byte> BuildGroupPrefix(T row, long? closingSecond)
     {
-        _key.ResetWrittenCount();
-        key.Write(row, _key);
-        _prefix.ResetWrittenCount();
+        _keyBuffer.ResetWrittenCount();
+        key.Write(row, _keyBuffer);
+        _prefixBuffer.ResetWrittenCount();
         if (closingSecond is { } second)
         {
-            BinaryPrimitives.WriteInt64BigEndian(_prefix.GetSpan(sizeof(long)), FlipSignBit(second));
-            _prefix.Advance(sizeof(long));
+            BinaryPrimitives.WriteInt64BigEndian(_prefixBuffer.GetSpan(sizeof(long)), FlipSignBit(second));
+            _prefixBuffer.Advance(sizeof(long));
         }
 
-        RelationStore.WriteKeyPart(_prefix, _key.WrittenSpan);
-        return _prefix.WrittenSpan;
+        RelationStore.WriteKeyPart(_prefixBuffer, _keyBuffer.WrittenSpan);
+        return _prefixBuffer.WrittenSpan;
     }
 }

@@ -57,8 +57,8 @@ internal sealed class JoinRows<TLeft, TRight, TResult>(
 {
     private readonly SerdeBytes<TLeft> _leftRows = new(left.Rows, "relation", isKey: false);
     private readonly SerdeBytes<TRight> _rightRows = new(right.Rows, "relation", isKey: false);
-    private readonly Func<TRight, TLeft, TResult>? _swappedPair = Swap(pair);
-    private readonly Func<TRight, TLeft, bool>? _swappedCondition = Swap(condition);
+    private readonly Func<TRight, TLeft, TResult>? _swappedPair = SwapArguments(pair);
+    private readonly Func<TRight, TLeft, bool>? _swappedCondition = SwapArguments(condition);
 
     protected override Group Load(byte[] prefix, Sided<TLeft, TRight> first) =>
         new(new RowTree<TLeft>(Store, prefix, 0, _leftRows, order: null), new RowTree<TRight>(Store, prefix, 1, _rightRows, order: null));
@@ -81,7 +81,7 @@ internal sealed class JoinRows<TLeft, TRight, TResult>(
         group.Right.Save();
     }
 
-    private static Func<TRight, TLeft, T>? Swap<T>(Func<TLeft, TRight, T>? function) =>
+    private static Func<TRight, TLeft, T>? SwapArguments<T>(Func<TLeft, TRight, T>? function) =>
         function is null ? null : (row, other) => function(other, row);
 
     private void ApplyToSide<T, TOther>(
@@ -90,9 +90,9 @@ internal sealed class JoinRows<TLeft, TRight, TResult>(
     {
         var stored = own.Side.IsAppendOnly ? own.Tree.Append(row, count) : own.Tree.Add(row, count);
         var matchCount = 0L;
-        foreach (var partner in other.Tree.From())
+        foreach (var partner in other.Tree.ScanFrom())
         {
-            var partnerRow = other.Tree.RowOf(partner);
+            var partnerRow = other.Tree.GetRow(partner);
             if (isMatch is not null && !isMatch(row, partnerRow))
             {
                 continue;
@@ -103,12 +103,12 @@ internal sealed class JoinRows<TLeft, TRight, TResult>(
             {
                 var wasMatched = partner.Matches > 0;
                 partner.Matches += count;
-                other.Tree.Touch(partner);
+                other.Tree.MarkChanged(partner);
                 var isMatched = partner.Matches > 0;
                 if (wasMatched != isMatched)
                 {
-                    EmitAlone(other.Side, partnerRow, wasMatched, -partner.Count);
-                    EmitAlone(other.Side, partnerRow, isMatched, partner.Count);
+                    EmitOneSidedResult(other.Side, partnerRow, wasMatched, -partner.Count);
+                    EmitOneSidedResult(other.Side, partnerRow, isMatched, partner.Count);
                 }
             }
 
@@ -121,11 +121,11 @@ internal sealed class JoinRows<TLeft, TRight, TResult>(
         if (own.Side.CountsMatches)
         {
             stored.Matches = matchCount;
-            EmitAlone(own.Side, row, matchCount > 0, count);
+            EmitOneSidedResult(own.Side, row, matchCount > 0, count);
         }
     }
 
-    private void EmitAlone<T>(JoinSide<T, TResult> side, T row, bool isMatched, long count)
+    private void EmitOneSidedResult<T>(JoinSide<T, TResult> side, T row, bool isMatched, long count)
     {
         var select = isMatched ? side.Matched : side.Unmatched;
         if (select is not null)

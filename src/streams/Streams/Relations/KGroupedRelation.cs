@@ -9,26 +9,26 @@ public sealed class KGroupedRelation<TKey, T>
     private static readonly Comparer<T> Unordered = Comparer<T>.Create(static (_, _) => 0);
 
     private readonly KRelation<T> _relation;
-    private readonly Func<T, TKey> _key;
-    private readonly ISerde<TKey> _keys;
+    private readonly Func<T, TKey> _selectKey;
+    private readonly ISerde<TKey> _keySerde;
     private readonly Func<TKey, long>? _closesAtMs;
 
     internal KGroupedRelation(KRelation<T> relation, Func<T, TKey> key, ISerde<TKey> keys, Func<TKey, long>? closesAtMs)
     {
         _relation = relation;
-        _key = key;
-        _keys = keys;
+        _selectKey = key;
+        _keySerde = keys;
         _closesAtMs = closesAtMs;
     }
 
-    private SerdeSource Formats => _relation.Node.Builder.Serdes;
+    private SerdeSource DefaultSerdes => _relation.Node.Builder.Serdes;
 
     /// <summary>One result for each group that has rows.</summary>
     public KRelation<TResult> Aggregate<TState, TResult>(RelationAggregator<T, TState, TResult> aggregator, ISerde<TResult>? rows = null)
     {
-        var results = rows ?? Formats.For<TResult>();
+        var results = rows ?? DefaultSerdes.For<TResult>();
         var isAppendOnly = _relation.IsAppendOnly;
-        return Step(
+        return AddGroupedStep(
             "AGGREGATE",
             results,
             (output, store, key) => new AggregateRows<T, TState, TResult>(output, store, key, aggregator, results, isAppendOnly));
@@ -40,7 +40,7 @@ public sealed class KGroupedRelation<TKey, T>
     public KRelation<TResult> Aggregate<TState, TResult>(
         Func<TState> initial, Func<TState, T, long, TState> add, Func<TKey, TState, TResult> select, ISerde<TState>? states = null,
         ISerde<TResult>? rows = null) =>
-        Aggregate(new FunctionAggregator<TKey, T, TState, TResult>(_key, _keys, initial, add, select, states ?? Formats.For<TState>()), rows);
+        Aggregate(new FunctionAggregator<TKey, T, TState, TResult>(_selectKey, _keySerde, initial, add, select, states ?? DefaultSerdes.For<TState>()), rows);
 
     /// <summary>The number of rows of each group that has any.</summary>
     public KRelation<TResult> Count<TResult>(Func<TKey, long, TResult> select, ISerde<TResult>? rows = null) =>
@@ -51,7 +51,7 @@ public sealed class KGroupedRelation<TKey, T>
     {
         if (_relation.IsAppendOnly)
         {
-            return Number((row, _) => row, _relation.Rows, onlyFirst: true);
+            return AddRowNumbers((row, _) => row, _relation.Rows, onlyFirst: true);
         }
 
         return Top(1, Unordered);
@@ -72,8 +72,8 @@ public sealed class KGroupedRelation<TKey, T>
     public KRelation<TResult> Over<TValue, TResult>(RowWindow<T, TValue> window, Func<T, TValue, TResult> select, ISerde<TResult>? rows = null)
     {
         var inputSerde = _relation.Rows;
-        var windowWithSerde = window with { Values = window.Values ?? Formats.For<TValue>() };
-        return Step("OVER", rows, (output, store, key) => new WindowRows<T, TValue, TResult>(output, store, key, inputSerde, windowWithSerde, select));
+        var windowWithSerde = window with { Values = window.Values ?? DefaultSerdes.For<TValue>() };
+        return AddGroupedStep("OVER", rows, (output, store, key) => new WindowRows<T, TValue, TResult>(output, store, key, inputSerde, windowWithSerde, select));
     }
 
     /// <summary>A result for each pair of rows that match. The key's format and closing time are those of this side.</summary>
@@ -83,28 +83,28 @@ public sealed class KGroupedRelation<TKey, T>
     public KRelation<TResult> Join<TOther, TResult>(
         KGroupedRelation<TKey, TOther> other, Func<T, TOther, TResult> select, Func<T, TOther, bool>? condition = null,
         Func<T, TResult>? unmatched = null, Func<TOther, TResult>? otherUnmatched = null, ISerde<TResult>? rows = null) =>
-        Join(other, SideOf(unmatched), other.SideOf(otherUnmatched), select, condition, rows);
+        Join(other, CreateJoinSide(unmatched), other.CreateJoinSide(otherUnmatched), select, condition, rows);
 
     /// <summary>Each row with whether any row of the other side matches it, as for EXISTS.</summary>
     /// <param name="condition">What rows with equal keys need to match; null for nothing.</param>
     public KRelation<TResult> Match<TOther, TResult>(
         KGroupedRelation<TKey, TOther> other, Func<T, bool, TResult> select, Func<T, TOther, bool>? condition = null, ISerde<TResult>? rows = null)
     {
-        var thisSide = SideOf(row => select(row, false)) with { Matched = row => select(row, true) };
-        return Join(other, thisSide, other.SideOf<TResult>(null), null, condition, rows);
+        var thisSide = CreateJoinSide(row => select(row, false)) with { Matched = row => select(row, true) };
+        return Join(other, thisSide, other.CreateJoinSide<TResult>(null), null, condition, rows);
     }
 
-    internal KRelation<TResult> Number<TResult>(Func<T, long, TResult> select, ISerde<TResult>? rows, bool onlyFirst) =>
-        Step("NUMBER", rows, (output, store, key) => new NumberRows<T, TResult>(output, store, key, select, onlyFirst), _relation.IsAppendOnly);
+    internal KRelation<TResult> AddRowNumbers<TResult>(Func<T, long, TResult> select, ISerde<TResult>? rows, bool onlyFirst) =>
+        AddGroupedStep("NUMBER", rows, (output, store, key) => new NumberRows<T, TResult>(output, store, key, select, onlyFirst), _relation.IsAppendOnly);
 
-    private JoinSide<T, TResult> SideOf<TResult>(Func<T, TResult>? unmatched) => new(_relation.Rows, _relation.IsAppendOnly, unmatched);
+    private JoinSide<T, TResult> CreateJoinSide<TResult>(Func<T, TResult>? unmatched) => new(_relation.Rows, _relation.IsAppendOnly, unmatched);
 
     private KRelation<TResult> Top<TResult>(TopRule<T> rule, Func<T, long, TResult> select, ISerde<TResult>? rows)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(rule.Limit, "limit");
         var inputSerde = _relation.Rows;
         var isAppendOnly = _relation.IsAppendOnly;
-        return Step("TOP", rows, (output, store, key) => new TopRows<T, TResult>(output, store, key, inputSerde, isAppendOnly, rule, select));
+        return AddGroupedStep("TOP", rows, (output, store, key) => new TopRows<T, TResult>(output, store, key, inputSerde, isAppendOnly, rule, select));
     }
 
     private KRelation<TResult> Join<TOther, TResult>(
@@ -115,34 +115,34 @@ public sealed class KGroupedRelation<TKey, T>
         var leftRows = _relation.Map(row => new Sided<T, TOther>(IsLeft: true, row, default!), sidedSerde);
         var rightRows = other._relation.Map(row => new Sided<T, TOther>(IsLeft: false, default!, row));
         var bothSides = leftRows.Concat(rightRows);
-        var grouped = bothSides.GroupBy(row => row.IsLeft ? _key(row.Left) : other._key(row.Right), _keys, _closesAtMs);
+        var grouped = bothSides.GroupBy(row => row.IsLeft ? _selectKey(row.Left) : other._selectKey(row.Right), _keySerde, _closesAtMs);
 
         // A side that counts matches retracts a row's result when the row gets its first match.
         var isAppendOnly = bothSides.IsAppendOnly && !left.CountsMatches && !right.CountsMatches;
-        return grouped.Step(
+        return grouped.AddGroupedStep(
             "JOIN",
             rows,
             (output, store, key) => new JoinRows<T, TOther, TResult>(output, store, key, left, right, pair, condition),
             isAppendOnly);
     }
 
-    private KRelation<TResult> Step<TResult>(
+    private KRelation<TResult> AddGroupedStep<TResult>(
         string kind, ISerde<TResult>? rows, Func<RowOutput<TResult>, string, GroupKey<T>, Node> create, bool isAppendOnly = false)
     {
-        var node = _relation.Node.Exchange(CreateKey, _relation.Rows)
-            .ThenStored<TResult>(kind, (output, store) => create(output, store, CreateKey()));
+        var node = _relation.Node.RepartitionByKey(CreateGroupKey, _relation.Rows)
+            .AddStatefulStep<TResult>(kind, (output, store) => create(output, store, CreateGroupKey()));
         return new KRelation<TResult>(node, rows, isAppendOnly);
     }
 
-    private GroupKey<T> CreateKey()
+    private GroupKey<T> CreateGroupKey()
     {
-        var keys = new SerdeBytes<TKey>(_keys, "relation", isKey: true);
+        var keys = new SerdeBytes<TKey>(_keySerde, "relation", isKey: true);
         Func<T, long>? rowClosesAtMs = null;
         if (_closesAtMs is { } closesAtMs)
         {
-            rowClosesAtMs = row => closesAtMs(_key(row));
+            rowClosesAtMs = row => closesAtMs(_selectKey(row));
         }
 
-        return new GroupKey<T>((row, destination) => keys.WriteTo(_key(row), destination), rowClosesAtMs);
+        return new GroupKey<T>((row, destination) => keys.WriteTo(_selectKey(row), destination), rowClosesAtMs);
     }
 }

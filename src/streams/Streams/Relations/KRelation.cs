@@ -29,21 +29,21 @@ public sealed class KRelation<T>
 
     /// <summary>The rows for which the condition holds.</summary>
     public KRelation<T> Filter(Func<T, bool> predicate) =>
-        new(Node.Then<T>("FILTER", output => new FilterRows<T>(output, predicate)), _rows, IsAppendOnly);
+        new(Node.AddStep<T>("FILTER", output => new FilterRows<T>(output, predicate)), _rows, IsAppendOnly);
 
     /// <summary>Changes each row.</summary>
     /// <param name="rows">The format of the results; null for the builder's.</param>
     public KRelation<TResult> Map<TResult>(Func<T, TResult> map, ISerde<TResult>? rows = null) =>
-        new(Node.Then<TResult>("MAP", output => new MapRows<T, TResult>(output, map)), rows, IsAppendOnly);
+        new(Node.AddStep<TResult>("MAP", output => new MapRows<T, TResult>(output, map)), rows, IsAppendOnly);
 
     /// <summary>Maps each row to any number of rows.</summary>
     /// <inheritdoc cref="Map" path="/param"/>
     public KRelation<TResult> FlatMap<TResult>(Func<T, IEnumerable<TResult>> map, ISerde<TResult>? rows = null) =>
-        new(Node.Then<TResult>("FLATMAP", output => new FlatMapRows<T, TResult>(output, map)), rows, IsAppendOnly);
+        new(Node.AddStep<TResult>("FLATMAP", output => new FlatMapRows<T, TResult>(output, map)), rows, IsAppendOnly);
 
     /// <summary>Each row as often as the function says.</summary>
     public KRelation<T> Repeat(Func<T, long> copies) =>
-        new(Node.Then<T>("REPEAT", output => new RepeatRows<T>(output, copies)), _rows, IsAppendOnly);
+        new(Node.AddStep<T>("REPEAT", output => new RepeatRows<T>(output, copies)), _rows, IsAppendOnly);
 
     /// <summary>The rows of both relations, as UNION ALL.</summary>
     public KRelation<T> Concat(KRelation<T> other) =>
@@ -51,7 +51,7 @@ public sealed class KRelation<T>
 
     /// <summary>Its rows and some constant ones, which are there before the first record.</summary>
     public KRelation<T> Concat(IReadOnlyList<T> constants) =>
-        new(Node.ThenStored<T>("CONSTANTS", (output, store) => new ConstantRows<T>(output, store, constants)), _rows, IsAppendOnly);
+        new(Node.AddStatefulStep<T>("CONSTANTS", (output, store) => new ConstantRows<T>(output, store, constants)), _rows, IsAppendOnly);
 
     /// <summary>Drops late rows, so that groups can close and leave the state.</summary>
     /// <param name="timeMs">The event time of a row, in milliseconds since 1970.</param>
@@ -66,7 +66,7 @@ public sealed class KRelation<T>
         }
 
         var graceMs = (long)grace.TotalMilliseconds;
-        var node = Node.ThenStored<T>("WATERMARK", (output, store) => new WatermarkRows<T>(output, store, timeMs, graceMs), hasWatermark: true);
+        var node = Node.AddStatefulStep<T>("WATERMARK", (output, store) => new WatermarkRows<T>(output, store, timeMs, graceMs), hasWatermark: true);
         return new(node, _rows, isAppendOnly: true);
     }
 
@@ -86,7 +86,7 @@ public sealed class KRelation<T>
     /// <param name="rows">The format of the results; null for the builder's.</param>
     /// <param name="closesAtMs">As in <see cref="GroupBy"/>, for the copies of a row.</param>
     public KRelation<TResult> NumberCopies<TResult>(Func<T, long, TResult> select, ISerde<TResult>? rows = null, Func<T, long>? closesAtMs = null) =>
-        GroupBy(row => row, Rows, closesAtMs).Number(select, rows, onlyFirst: false);
+        GroupBy(row => row, Rows, closesAtMs).AddRowNumbers(select, rows, onlyFirst: false);
 
     /// <summary>A record without a key for each change.</summary>
     public KStream<TKey, RowChange<T>> ToChanges<TKey>() =>
@@ -110,15 +110,15 @@ public sealed class KRelation<T>
 /// <param name="Partitions">The number of tasks that have rows of it.</param>
 internal sealed record RelationNode(StreamsBuilder Builder, NodeDefinition Definition, ImmutableHashSet<string> Sources, int Partitions)
 {
-    public RelationNode Then<TResult>(string kind, Func<RowOutput<TResult>, Node> create) =>
-        this with { Definition = Add(kind, () => create(new RowOutput<TResult>(Partitions))) };
+    public RelationNode AddStep<TResult>(string kind, Func<RowOutput<TResult>, Node> create) =>
+        this with { Definition = AddProcessor(kind, () => create(new RowOutput<TResult>(Partitions))) };
 
     /// <param name="create">Gets the name of the step's store too.</param>
-    public RelationNode ThenStored<TResult>(string kind, Func<RowOutput<TResult>, string, Node> create, bool hasWatermark = false)
+    public RelationNode AddStatefulStep<TResult>(string kind, Func<RowOutput<TResult>, string, Node> create, bool hasWatermark = false)
     {
         // Only stores are counted, so that a new step without state renames none of them.
         var store = $"KRELATION-{kind}-STORE-{Builder.Topology.Stores.Count}";
-        var next = Then<TResult>(kind, output => create(output, store));
+        var next = AddStep<TResult>(kind, output => create(output, store));
         Builder.Topology.AddStore(RelationStore.Define(store, hasWatermark), next.Definition);
         return next;
     }
@@ -131,7 +131,7 @@ internal sealed record RelationNode(StreamsBuilder Builder, NodeDefinition Defin
     }
 
     /// <summary>Brings the rows of each key to one task. A single task has them all already.</summary>
-    public RelationNode Exchange<T>(Func<GroupKey<T>> key, ISerde<T> rows)
+    public RelationNode RepartitionByKey<T>(Func<GroupKey<T>> key, ISerde<T> rows)
     {
         if (Partitions == 1)
         {
@@ -140,7 +140,7 @@ internal sealed record RelationNode(StreamsBuilder Builder, NodeDefinition Defin
 
         var topic = $"KRELATION-{Builder.Topology.InternalTopics.Count}-repartition";
         Builder.Topology.AddInternalTopic(topic, Partitions);
-        var writer = Add("SEND", () => new ExchangeWriter<T>(topic, Partitions, key(), rows));
+        var writer = AddProcessor("SEND", () => new ExchangeWriter<T>(topic, Partitions, key(), rows));
         var partitionSerde = Serdes.For<int>();
         var entriesSerde = Serdes.For<byte[]>();
         // A test driver has one partition, whatever the count.
@@ -148,13 +148,13 @@ internal sealed record RelationNode(StreamsBuilder Builder, NodeDefinition Defin
         Builder.Topology.Add(sink, writer);
         var source = Builder.Topology.Add(new SourceDefinition<int, byte[]>(topic + "-source", [topic], null, partitionSerde, entriesSerde, null));
         return new RelationNode(Builder, source, [source.Name], Partitions)
-            .Then<T>("RECEIVE", output => new ExchangeReader<T>(output, topic, Partitions, rows));
+            .AddStep<T>("RECEIVE", output => new ExchangeReader<T>(output, topic, Partitions, rows));
     }
 
     public KStream<TKey, TValue> ToStream<TKey, TValue>(string kind, Func<Node> create, ISerde<TKey>? keys, ISerde<TValue>? values) =>
-        new(Builder, Add(kind, create), keys, values, Sources, isRekeyed: true);
+        new(Builder, AddProcessor(kind, create), keys, values, Sources, isRekeyed: true);
 
-    private ProcessorDefinition Add(string kind, Func<Node> create) =>
+    private ProcessorDefinition AddProcessor(string kind, Func<Node> create) =>
         Builder.Topology.Add(new ProcessorDefinition(Builder.NewName($"KRELATION-{kind}-"), create), Definition);
 }
 
@@ -168,7 +168,7 @@ public sealed partial class KStream<TKey, TValue>
     public KRelation<TValue> ToRelation(int partitions, ISerde<TValue>? rows = null)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(partitions, 1);
-        var node = new RelationNode(_builder, _node, _sources, partitions).Then<TValue>("STREAM", output => new StreamRows<TKey, TValue>(output));
+        var node = new RelationNode(_builder, _node, _sources, partitions).AddStep<TValue>("STREAM", output => new StreamRows<TKey, TValue>(output));
         return new KRelation<TValue>(node, rows ?? _values, isAppendOnly: true);
     }
 }
@@ -185,7 +185,7 @@ public sealed partial class KTable<TKey, TValue>
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(partitions, 1);
         View.EnableOldValues(evenIfStored: true);
-        var node = new RelationNode(_builder, _node, _sources, partitions).Then<T>("TABLE", output => new TableRows<TKey, TValue, T>(output, select));
+        var node = new RelationNode(_builder, _node, _sources, partitions).AddStep<T>("TABLE", output => new TableRows<TKey, TValue, T>(output, select));
         return new KRelation<T>(node, rows, isAppendOnly: false);
     }
 }

@@ -32,7 +32,7 @@ public sealed class GroupValues
     private readonly RelationStore _store;
     private readonly byte[] _prefix;
     private readonly bool _isAppendOnly;
-    private Dictionary<int, (object Values, Action Save)>? _sorted;
+    private Dictionary<int, (object Values, Action Save)>? _sortedMultisets;
 
     internal GroupValues(RelationStore store, byte[] prefix, bool isAppendOnly)
     {
@@ -61,12 +61,12 @@ public sealed class GroupValues
     /// <summary>A sorted multiset.</summary>
     public SortedValues<TValue> Sorted<TValue>(int multiset, ISerde<TValue> format, IComparer<TValue> order)
     {
-        _sorted ??= [];
-        if (!_sorted.TryGetValue(multiset, out var sorted))
+        _sortedMultisets ??= [];
+        if (!_sortedMultisets.TryGetValue(multiset, out var sorted))
         {
             var tree = new RowTree<TValue>(_store, _prefix, multiset, new SerdeBytes<TValue>(format, _store.Name, isKey: false), order);
             sorted = (new SortedValues<TValue>(tree), tree.Save);
-            _sorted[multiset] = sorted;
+            _sortedMultisets[multiset] = sorted;
         }
 
         return (SortedValues<TValue>)sorted.Values;
@@ -74,12 +74,12 @@ public sealed class GroupValues
 
     internal void Save()
     {
-        if (_sorted is null)
+        if (_sortedMultisets is null)
         {
             return;
         }
 
-        foreach (var (_, save) in _sorted.Values)
+        foreach (var (_, save) in _sortedMultisets.Values)
         {
             save();
         }
@@ -94,14 +94,14 @@ public sealed class SortedValues<T>
     internal SortedValues(RowTree<T> tree) => _tree = tree;
 
     /// <summary>The values with their numbers of copies, the lowest first. They are read as they are needed.</summary>
-    public IEnumerable<RowChange<T>> Ascending => _tree.From().Select(Read);
+    public IEnumerable<RowChange<T>> Ascending => _tree.ScanFrom().Select(DecodeRow);
 
     /// <summary>As <see cref="Ascending"/>, the highest first.</summary>
-    public IEnumerable<RowChange<T>> Descending => _tree.Before().Select(Read);
+    public IEnumerable<RowChange<T>> Descending => _tree.ScanBackBefore().Select(DecodeRow);
 
     /// <summary>Adds or removes copies of a value.</summary>
     /// <exception cref="StreamsException">There are fewer copies than are removed.</exception>
     public void Add(T value, long count) => _tree.Add(value, count);
 
-    private RowChange<T> Read(StoredRow<T> stored) => new(_tree.RowOf(stored), stored.Count);
+    private RowChange<T> DecodeRow(StoredRow<T> stored) => new(_tree.GetRow(stored), stored.Count);
 }

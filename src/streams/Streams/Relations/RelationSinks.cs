@@ -18,18 +18,18 @@ internal sealed class ChangeRecords<T, TKey> : RelationSink<T, TKey, RowChange<T
 /// <remarks>It needs no store, because a key's old row is removed before its new one is added.</remarks>
 internal sealed class UpsertRecords<T, TKey>(Func<T, TKey> keyOf, ISerde<TKey> keys, ISerde<T> rows) : RelationSink<T, TKey, T>
 {
-    private const int MaxHeldBytes = 4 << 20;
-    private const int MaxPendingBytesWithRemovals = 4 * MaxHeldBytes;
-    private const int EntryBytes = 256;
+    private const int MaxPendingBytes = 4 << 20;
+    private const int MaxPendingBytesWithRemovals = 4 * MaxPendingBytes;
+    private const int EntryOverheadBytes = 256;
 
     private readonly SerdeBytes<TKey> _keys = new(keys, "relation", isKey: true);
     private readonly SerdeBytes<T> _oldRows = new(rows, "relation", isKey: false);
     private readonly SerdeBytes<T> _newRows = new(rows, "relation", isKey: false);
-    private readonly Dictionary<byte[], (TKey Key, Maybe<T> Old, Maybe<T> New)> _held = new(ByteKeys.Instance);
-    private long _heldBytes;
+    private readonly Dictionary<byte[], (TKey Key, Maybe<T> Old, Maybe<T> New)> _pending = new(ByteKeys.Instance);
+    private long _pendingBytes;
 
     /// <summary>The keys that have lost their row and may get another. Flushing now would write tombstones for them.</summary>
-    private int _removed;
+    private int _removedKeyCount;
 
     public override bool HoldsChanges => true;
 
@@ -37,15 +37,15 @@ internal sealed class UpsertRecords<T, TKey>(Func<T, TKey> keyOf, ISerde<TKey> k
     {
         var key = keyOf(row);
         using var bytes = _keys.Write(key);
-        var lookup = _held.GetAlternateLookup<ReadOnlySpan<byte>>();
+        var lookup = _pending.GetAlternateLookup<ReadOnlySpan<byte>>();
         ref var pending = ref CollectionsMarshal.GetValueRefOrAddDefault(lookup, bytes.Span, out var wasPending);
         if (count < 0)
         {
-            _removed++;
+            _removedKeyCount++;
         }
         else if (wasPending && !pending.New.Has)
         {
-            _removed--;
+            _removedKeyCount--;
         }
 
         var isAddition = count > 0;
@@ -53,14 +53,14 @@ internal sealed class UpsertRecords<T, TKey>(Func<T, TKey> keyOf, ISerde<TKey> k
         {
             // If a key's first change is a removal, it shows the row that the key had at the last flush.
             pending.Old = isAddition ? default : new Maybe<T>(row);
-            _heldBytes += EntryBytes + bytes.Span.Length;
+            _pendingBytes += EntryOverheadBytes + bytes.Span.Length;
         }
 
         pending.Key = key;
         pending.New = isAddition ? new Maybe<T>(row) : default;
 
-        var maxBytes = _removed == 0 ? MaxHeldBytes : MaxPendingBytesWithRemovals;
-        if (_heldBytes > maxBytes)
+        var maxBytes = _removedKeyCount == 0 ? MaxPendingBytes : MaxPendingBytesWithRemovals;
+        if (_pendingBytes > maxBytes)
         {
             Flush();
         }
@@ -68,28 +68,28 @@ internal sealed class UpsertRecords<T, TKey>(Func<T, TKey> keyOf, ISerde<TKey> k
 
     public override bool Flush()
     {
-        if (_held.Count == 0)
+        if (_pending.Count == 0)
         {
             return false;
         }
 
-        foreach (var (key, old, current) in _held.Values)
+        foreach (var (key, old, current) in _pending.Values)
         {
             var isInsertOrDelete = old.Has != current.Has;
-            var isUpdate = old.Has && current.Has && !AreEqual(old.Value, current.Value);
+            var isUpdate = old.Has && current.Has && !AreRowsEqual(old.Value, current.Value);
             if (isInsertOrDelete || isUpdate)
             {
                 Forward(new Maybe<TKey>(key), current);
             }
         }
 
-        _held.Clear();
-        _heldBytes = 0;
-        _removed = 0;
+        _pending.Clear();
+        _pendingBytes = 0;
+        _removedKeyCount = 0;
         return true;
     }
 
-    private bool AreEqual(T old, T current)
+    private bool AreRowsEqual(T old, T current)
     {
         using var oldBytes = _oldRows.Write(old);
         using var newBytes = _newRows.Write(current);

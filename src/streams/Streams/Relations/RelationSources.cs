@@ -46,13 +46,13 @@ internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T
 
     public override bool HoldsChanges => true;
 
-    private static ReadOnlySpan<byte> Key => [0];
+    private static ReadOnlySpan<byte> WatermarkKey => [0];
 
     public override void Open(TaskContext context)
     {
         _store = RelationStore.Open(context, store);
         _context = context;
-        if (_store.TryRead(Key, out var stored))
+        if (_store.TryRead(WatermarkKey, out var stored))
         {
             _watermarkMs = BinaryPrimitives.ReadInt64BigEndian(stored);
         }
@@ -68,7 +68,7 @@ internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T
         }
 
         _latestMs = Math.Max(_latestMs, rowMs);
-        Follow();
+        UpdateWatermark();
         Output.Change(row, count);
     }
 
@@ -79,7 +79,7 @@ internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T
 
     public override bool Flush()
     {
-        Follow();
+        UpdateWatermark();
         if (_watermarkMs == _announcedMs)
         {
             return false;
@@ -87,13 +87,13 @@ internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T
 
         Span<byte> stored = stackalloc byte[sizeof(long)];
         BinaryPrimitives.WriteInt64BigEndian(stored, _watermarkMs);
-        _store.Write(Key, stored);
+        _store.Write(WatermarkKey, stored);
         _announcedMs = _watermarkMs;
         Output.Advance(_watermarkMs);
         return true;
     }
 
-    private void Follow()
+    private void UpdateWatermark()
     {
         var reachedMs = Math.Min(_latestMs, _context.Watermarks.LimitMs);
         _watermarkMs = Math.Max(_watermarkMs, reachedMs - graceMs);
@@ -104,16 +104,16 @@ internal sealed class WatermarkRows<T>(RowOutput<T> output, string store, Func<T
 internal sealed class ConstantRows<T>(RowOutput<T> output, string store, IReadOnlyList<T> rows) : RelationStep<T, T>(output)
 {
     private RelationStore _store = null!;
-    private bool _isDue;
+    private bool _mustEmitConstants;
 
     public override bool HoldsChanges => true;
 
-    private static ReadOnlySpan<byte> Key => [0];
+    private static ReadOnlySpan<byte> EmittedMarkerKey => [0];
 
     public override void Open(TaskContext context)
     {
         _store = RelationStore.Open(context, store);
-        _isDue = context.Id.Partition == 0 && !_store.TryRead(Key, out _);
+        _mustEmitConstants = context.Id.Partition == 0 && !_store.TryRead(EmittedMarkerKey, out _);
     }
 
     public override void Change(T row, long count)
@@ -130,13 +130,13 @@ internal sealed class ConstantRows<T>(RowOutput<T> output, string store, IReadOn
 
     public override bool Flush()
     {
-        if (!_isDue)
+        if (!_mustEmitConstants)
         {
             return false;
         }
 
-        _isDue = false;
-        _store.Write(Key, [1]);
+        _mustEmitConstants = false;
+        _store.Write(EmittedMarkerKey, [1]);
         foreach (var row in rows)
         {
             Output.Change(row, 1);

@@ -24,7 +24,7 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
     private readonly ByteMap _entries;
     private readonly Changelog? _changelog;
     private readonly TaskContext _context;
-    private readonly ArrayBufferWriter<byte> _key = new();
+    private readonly ArrayBufferWriter<byte> _chunkKeyBuffer = new();
 
     private RelationStore(string name, ByteMap entries, TaskContext context, Changelog? changelog)
         : base(name, entries, Serdes.For<byte[]>(), Serdes.For<byte[]>(), context, changelog)
@@ -66,10 +66,10 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
         return context;
     }
 
-    public static StreamsException MorePartitions(int partitions) => new(
+    public static StreamsException CreatePartitionCountError(int partitions) => new(
         $"An input topic has more than the {partitions} partitions that this relation was built for. Its state has to be computed anew.");
 
-    public static StreamsException MissingRow() => new(
+    public static StreamsException CreateMissingRowError() => new(
         "A row is removed from a relation that does not have it. A function gives different results for equal rows, or state was lost.");
 
     /// <summary>Writes a part of a key, so that no part is the beginning of another.</summary>
@@ -102,7 +102,7 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
             whole.Write(value);
             for (var chunk = 1; chunk <= extraChunks; chunk++)
             {
-                var chunkEntry = _entries.Get(KeyOf(key, chunk).Span) ?? throw MissingRow();
+                var chunkEntry = _entries.Get(BuildChunkKey(key, chunk).Span) ?? throw CreateMissingRowError();
                 whole.Write(chunkEntry.AsSpan(TimeBytes + 1));
             }
 
@@ -115,12 +115,12 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
     /// <param name="replacedLength">The length of the value that the key had; it matters only for values with several chunks.</param>
     public void Write(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, int replacedLength = 0)
     {
-        var extraChunks = MoreChunks(value.Length);
+        var extraChunks = CountExtraChunks(value.Length);
         for (var chunk = 0; chunk <= extraChunks; chunk++)
         {
             var rest = value[(chunk * ChunkBytes)..];
             var announcedChunks = chunk == 0 ? extraChunks : 0;
-            Put(KeyOf(key, chunk), announcedChunks, rest[..Math.Min(rest.Length, ChunkBytes)]);
+            PutChunk(BuildChunkKey(key, chunk), announcedChunks, rest[..Math.Min(rest.Length, ChunkBytes)]);
         }
 
         RemoveChunks(key, extraChunks + 1, replacedLength);
@@ -139,7 +139,7 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
         var newCount = oldCount + count;
         if (newCount < 0)
         {
-            throw MissingRow();
+            throw CreateMissingRowError();
         }
 
         if (newCount == 0)
@@ -158,24 +158,24 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
 
     /// <summary>All keys up to the given one, in order.</summary>
     /// <param name="last">Null for all.</param>
-    public IEnumerable<byte[]> KeysUpTo(byte[]? last) => _entries.Scan(null, last).Select(entry => entry.Key);
+    public IEnumerable<byte[]> ScanKeysUpTo(byte[]? last) => _entries.Scan(null, last).Select(entry => entry.Key);
 
-    private static int MoreChunks(int length) => Math.Max(0, length - 1) / ChunkBytes;
+    private static int CountExtraChunks(int length) => Math.Max(0, length - 1) / ChunkBytes;
 
-    private ReadOnlyMemory<byte> KeyOf(ReadOnlySpan<byte> key, int chunk)
+    private ReadOnlyMemory<byte> BuildChunkKey(ReadOnlySpan<byte> key, int chunk)
     {
-        _key.ResetWrittenCount();
-        _key.Write(key);
+        _chunkKeyBuffer.ResetWrittenCount();
+        _chunkKeyBuffer.Write(key);
         if (chunk > 0)
         {
-            BinaryPrimitives.WriteInt32BigEndian(_key.GetSpan(sizeof(int)), chunk);
-            _key.Advance(sizeof(int));
+            BinaryPrimitives.WriteInt32BigEndian(_chunkKeyBuffer.GetSpan(sizeof(int)), chunk);
+            _chunkKeyBuffer.Advance(sizeof(int));
         }
 
-        return _key.WrittenMemory;
+        return _chunkKeyBuffer.WrittenMemory;
     }
 
-    private void Put(ReadOnlyMemory<byte> key, int extraChunks, ReadOnlySpan<byte> bytes)
+    private void PutChunk(ReadOnlyMemory<byte> key, int extraChunks, ReadOnlySpan<byte> bytes)
     {
         // Up to 63 further chunks take one byte, and the 8,192 of the largest array take three.
         var varintBytes = extraChunks switch
@@ -203,9 +203,9 @@ internal sealed class RelationStore : KeyValueStore<byte[], byte[]>
 
     private void RemoveChunks(ReadOnlySpan<byte> key, int firstChunk, int valueLength)
     {
-        for (var chunk = firstChunk; chunk <= MoreChunks(valueLength); chunk++)
+        for (var chunk = firstChunk; chunk <= CountExtraChunks(valueLength); chunk++)
         {
-            var chunkKey = KeyOf(key, chunk);
+            var chunkKey = BuildChunkKey(key, chunk);
             _entries.Remove(chunkKey.Span);
             _changelog?.Write(chunkKey, null, Math.Max(0, _context.RecordTimeMs));
         }

@@ -86,7 +86,7 @@ internal sealed class RowPage<T>(long id)
     }
 
     /// <summary>Moves the rows from the given index onwards to an empty page.</summary>
-    public void MoveTo(RowPage<T> emptyPage, int firstIndex)
+    public void MoveRowsTo(RowPage<T> emptyPage, int firstIndex)
     {
         foreach (var row in Rows[firstIndex..])
         {

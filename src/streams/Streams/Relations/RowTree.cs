@@ -29,14 +29,14 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
     private const int MaxScannedPages = 64;
 
     private RowPage<T>? _root;
-    private Dictionary<long, RowPage<T>>? _pages;
+    private Dictionary<long, RowPage<T>>? _cachedPages;
 
     /// <summary>Whether scans cache all pages. Needed if rows of several scans are changed afterwards.</summary>
     public bool CachesAll { get; init; }
 
-    private RowPage<T> Root => _root ??= Read(RootId) ?? new RowPage<T>(RootId);
+    private RowPage<T> Root => _root ??= ReadPage(RootId) ?? new RowPage<T>(RootId);
 
-    public T RowOf(StoredRow<T> stored)
+    public T GetRow(StoredRow<T> stored)
     {
         if (!stored.Row.Has)
         {
@@ -55,7 +55,7 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
 
         if (order is not null)
         {
-            var comparison = order.Compare(RowOf(left), RowOf(right));
+            var comparison = order.Compare(GetRow(left), GetRow(right));
             if (comparison != 0)
             {
                 return comparison;
@@ -73,26 +73,26 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
     /// <summary>Adds a row behind all others, in a tree that has no order and never loses rows.</summary>
     public StoredRow<T> Append(T row, long count) => Add(row, count, appends: true);
 
-    public void Remove(StoredRow<T> stored) => Change(Root, stored, -stored.Count, appends: false);
+    public void Remove(StoredRow<T> stored) => ChangeSubtree(Root, stored, -stored.Count, appends: false);
 
     /// <summary>Notes that a field of a row has changed.</summary>
-    public void Touch(StoredRow<T> stored) => Touch(stored.Page!);
+    public void MarkChanged(StoredRow<T> stored) => MarkChanged(stored.Page!);
 
     /// <summary>Scans forwards. The tree must not gain or lose rows meanwhile.</summary>
     /// <param name="first">The inclusive lower bound, which need not be in the tree; null for all rows.</param>
-    public IEnumerable<StoredRow<T>> From(StoredRow<T>? first = null)
+    public IEnumerable<StoredRow<T>> ScanFrom(StoredRow<T>? first = null)
     {
         if (first is null && !Root.IsInner)
         {
             return Root.Rows;
         }
 
-        return Scan(Root, first, isReverse: false);
+        return ScanSubtree(Root, first, isReverse: false);
     }
 
     /// <summary>The rows before the given one, in descending order.</summary>
     /// <param name="end">Null for all rows.</param>
-    public IEnumerable<StoredRow<T>> Before(StoredRow<T>? end = null) => Scan(Root, end, isReverse: true);
+    public IEnumerable<StoredRow<T>> ScanBackBefore(StoredRow<T>? end = null) => ScanSubtree(Root, end, isReverse: true);
 
     public void Save()
     {
@@ -101,18 +101,18 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
             Save(_root);
         }
 
-        if (_pages is null)
+        if (_cachedPages is null)
         {
             return;
         }
 
-        foreach (var page in _pages.Values)
+        foreach (var page in _cachedPages.Values)
         {
             Save(page);
         }
     }
 
-    private static bool IsFull(RowPage<T> page)
+    private static bool NeedsSplit(RowPage<T> page)
     {
         var bytes = page.RowBytes + (StoredRowBytes * page.Rows.Count);
         if (page.IsInner)
@@ -127,12 +127,12 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
     {
         using var bytes = rows.Write(row);
         store.CachedBytes += CachedRowBytes + (2L * bytes.Span.Length);
-        return Change(Root, new StoredRow<T>(bytes.Span.ToArray()) { Row = new Maybe<T>(row) }, count, appends);
+        return ChangeSubtree(Root, new StoredRow<T>(bytes.Span.ToArray()) { Row = new Maybe<T>(row) }, count, appends);
     }
 
-    private StoredRow<T> Change(RowPage<T> page, StoredRow<T> row, long count, bool appends)
+    private StoredRow<T> ChangeSubtree(RowPage<T> page, StoredRow<T> row, long count, bool appends)
     {
-        var index = appends ? ~page.Rows.Count : Find(page, row);
+        var index = appends ? ~page.Rows.Count : BinarySearchPage(page, row);
         StoredRow<T> changed;
         if (page.IsInner)
         {
@@ -144,13 +144,13 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
             changed = ChangeLeaf(page, index, row, count);
         }
 
-        if (page.Id == RootId && count > 0 && IsFull(page))
+        if (page.Id == RootId && count > 0 && NeedsSplit(page))
         {
             // The root keeps its id, so its rows move to a new child.
-            var child = NewPage(page, 0);
+            var child = MoveRowsToNewPage(page, 0);
             page.IsInner = true;
             page.Insert(0, new StoredRow<T>([]) { Count = child.Id });
-            Split(page, 0, child, changed, appends);
+            SplitChild(page, 0, child, changed, appends);
         }
 
         return changed;
@@ -171,10 +171,10 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
             page.RemoveAt(index);
         }
 
-        Touch(page);
+        MarkChanged(page);
         if (stored.Count < 0)
         {
-            throw RelationStore.MissingRow();
+            throw RelationStore.CreateMissingRowError();
         }
 
         return stored;
@@ -182,47 +182,47 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
 
     private StoredRow<T> ChangeChild(RowPage<T> page, int index, StoredRow<T> row, long count, bool appends)
     {
-        var child = PageOf(page.Rows[index].Count, caches: true);
-        var changed = Change(child, row, count, appends);
+        var child = GetPage(page.Rows[index].Count, caches: true);
+        var changed = ChangeSubtree(child, row, count, appends);
         if (child.Rows.Count == 0)
         {
             page.RemoveAt(index);
             page.IsInner = page.Rows.Count > 0;
-            Touch(page);
+            MarkChanged(page);
         }
-        else if (count > 0 && IsFull(child))
+        else if (count > 0 && NeedsSplit(child))
         {
-            Split(page, index, child, changed, appends);
+            SplitChild(page, index, child, changed, appends);
         }
 
         return changed;
     }
 
     /// <summary>Moves half of a child's rows to a new page; only the last row if that was just added, so that rising rows leave full pages.</summary>
-    private void Split(RowPage<T> parent, int index, RowPage<T> child, StoredRow<T> added, bool appends)
+    private void SplitChild(RowPage<T> parent, int index, RowPage<T> child, StoredRow<T> added, bool appends)
     {
         var splitIndex = ReferenceEquals(child.Rows[^1], added) ? child.Rows.Count - 1 : child.Rows.Count / 2;
-        var sibling = NewPage(child, splitIndex);
+        var sibling = MoveRowsToNewPage(child, splitIndex);
         var lowest = sibling.Rows[0];
         var separator = appends ? [] : lowest.Bytes;
         parent.Insert(index + 1, new StoredRow<T>(separator) { Row = lowest.Row, Count = sibling.Id });
-        Touch(child);
-        Touch(parent);
+        MarkChanged(child);
+        MarkChanged(parent);
     }
 
-    private RowPage<T> NewPage(RowPage<T> source, int firstIndex)
+    private RowPage<T> MoveRowsToNewPage(RowPage<T> source, int firstIndex)
     {
         Root.LastId++;
         var page = new RowPage<T>(Root.LastId) { IsInner = source.IsInner };
-        source.MoveTo(page, firstIndex);
-        Touch(Root);
-        Touch(page);
+        source.MoveRowsTo(page, firstIndex);
+        MarkChanged(Root);
+        MarkChanged(page);
         return page;
     }
 
     /// <summary>Searches one page. The first row of an inner page counts as lower than all rows.</summary>
     /// <returns>The row's index, or the bitwise complement of the index at which it would be inserted.</returns>
-    private int Find(RowPage<T> page, StoredRow<T> row)
+    private int BinarySearchPage(RowPage<T> page, StoredRow<T> row)
     {
         var low = page.IsInner ? 1 : 0;
         var high = page.Rows.Count - 1;
@@ -248,7 +248,7 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
         return ~low;
     }
 
-    private IEnumerable<StoredRow<T>> Scan(RowPage<T> page, StoredRow<T>? bound, bool isReverse)
+    private IEnumerable<StoredRow<T>> ScanSubtree(RowPage<T> page, StoredRow<T>? bound, bool isReverse)
     {
         var step = isReverse ? -1 : 1;
         for (var index = FindScanStart(page, bound, isReverse); index >= 0 && index < page.Rows.Count; index += step)
@@ -259,9 +259,9 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
                 continue;
             }
 
-            var isCacheFull = _pages is { Count: >= MaxScannedPages };
-            var child = PageOf(page.Rows[index].Count, caches: CachesAll || !isCacheFull);
-            foreach (var row in Scan(child, bound, isReverse))
+            var isCacheFull = _cachedPages is { Count: >= MaxScannedPages };
+            var child = GetPage(page.Rows[index].Count, caches: CachesAll || !isCacheFull);
+            foreach (var row in ScanSubtree(child, bound, isReverse))
             {
                 yield return row;
             }
@@ -278,7 +278,7 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
             return isReverse ? page.Rows.Count - 1 : 0;
         }
 
-        var index = Find(page, bound);
+        var index = BinarySearchPage(page, bound);
         if (page.IsInner)
         {
             // The child whose range includes the bound.
@@ -291,11 +291,11 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
 
     private void CachePage(RowPage<T> page)
     {
-        _pages ??= [];
-        _pages[page.Id] = page;
+        _cachedPages ??= [];
+        _cachedPages[page.Id] = page;
     }
 
-    private void Touch(RowPage<T> page)
+    private void MarkChanged(RowPage<T> page)
     {
         if (!page.IsChanged && page.Id != RootId)
         {
@@ -305,11 +305,11 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
         page.IsChanged = true;
     }
 
-    private RowPage<T> PageOf(long id, bool caches)
+    private RowPage<T> GetPage(long id, bool caches)
     {
-        if (_pages?.GetValueOrDefault(id) is not { } page)
+        if (_cachedPages?.GetValueOrDefault(id) is not { } page)
         {
-            page = Read(id) ?? throw RelationStore.MissingRow();
+            page = ReadPage(id) ?? throw RelationStore.CreateMissingRowError();
             if (caches)
             {
                 CachePage(page);
@@ -319,9 +319,9 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
         return page;
     }
 
-    private RowPage<T>? Read(long id)
+    private RowPage<T>? ReadPage(long id)
     {
-        if (!store.TryRead(KeyOf(id), out var bytes))
+        if (!store.TryRead(BuildPageKey(id), out var bytes))
         {
             return null;
         }
@@ -337,15 +337,15 @@ internal sealed class RowTree<T>(RelationStore store, byte[] prefix, int slot, S
         {
             store.ValueBuffer.ResetWrittenCount();
             page.Write(store.ValueBuffer);
-            store.Write(KeyOf(page.Id), store.ValueBuffer.WrittenSpan, page.StoredLength);
+            store.Write(BuildPageKey(page.Id), store.ValueBuffer.WrittenSpan, page.StoredLength);
         }
         else if (page is { IsChanged: true, StoredLength: > 0 })
         {
-            store.Remove(KeyOf(page.Id), page.StoredLength);
+            store.Remove(BuildPageKey(page.Id), page.StoredLength);
         }
     }
 
-    private ReadOnlySpan<byte> KeyOf(long id)
+    private ReadOnlySpan<byte> BuildPageKey(long id)
     {
         var key = store.KeyBuffer;
         key.ResetWrittenCount();

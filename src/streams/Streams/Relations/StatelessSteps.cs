@@ -55,7 +55,7 @@ internal sealed class ConcatRows<T>(RowOutput<T> output) : RelationStep<T, T>(ou
 
     public override void Change(T row, long count) => Output.Change(row, count);
 
-    private void Follow()
+    private void AdvanceToLowestWatermark()
     {
         if (_inputs.Count == 0)
         {
@@ -81,7 +81,7 @@ internal sealed class ConcatRows<T>(RowOutput<T> output) : RelationStep<T, T>(ou
         public void Advance(long watermarkMs)
         {
             WatermarkMs = watermarkMs;
-            step.Follow();
+            step.AdvanceToLowestWatermark();
         }
     }
 }

@@ -30,7 +30,7 @@ internal sealed class TopRows<T, TResult>(
     protected override Group Load(byte[] prefix, T first)
     {
         var tree = new RowTree<T>(Store, prefix, 0, _rows, rule.Order) { CachesAll = true };
-        var emitted = Rank(tree, out var isFull);
+        var emitted = RankTopRows(tree, out var isFull);
         var lastRow = isFull && emitted.Count > 0 ? emitted[^1].Row : null;
         return new Group(tree, emitted, lastRow);
     }
@@ -38,7 +38,7 @@ internal sealed class TopRows<T, TResult>(
     protected override void Apply(Group group, T row, long count)
     {
         // Without removals, a row that sorts after a full result can never enter it.
-        if (isAppendOnly && group.Last is { } last && rule.Order.Compare(row, group.Tree.RowOf(last)) > 0)
+        if (isAppendOnly && group.Last is { } last && rule.Order.Compare(row, group.Tree.GetRow(last)) > 0)
         {
             return;
         }
@@ -55,11 +55,11 @@ internal sealed class TopRows<T, TResult>(
         }
 
         var tree = group.Tree;
-        var current = Rank(group.Tree, out var isFull);
+        var current = RankTopRows(group.Tree, out var isFull);
         EmitDifference(tree, group.Emitted, current);
         if (isAppendOnly && isFull)
         {
-            var rowsBeyondLimit = current.Count == 0 ? tree.From() : tree.From(current[^1].Row).Skip(1);
+            var rowsBeyondLimit = current.Count == 0 ? tree.ScanFrom() : tree.ScanFrom(current[^1].Row).Skip(1);
             foreach (var row in rowsBeyondLimit.ToList())
             {
                 tree.Remove(row);
@@ -70,16 +70,16 @@ internal sealed class TopRows<T, TResult>(
     }
 
     /// <param name="isFull">Whether the limit is reached, so that a row that sorts after the result is left out.</param>
-    private List<Ranked> Rank(RowTree<T> tree, out bool isFull)
+    private List<Ranked> RankTopRows(RowTree<T> tree, out bool isFull)
     {
         var ranked = new List<Ranked>();
         var precedingRows = 0L;
         var rank = 0L;
-        foreach (var row in tree.From())
+        foreach (var row in tree.ScanFrom())
         {
             var sharesPreviousRank = rule.Ranking != Ranking.RowNumber
                 && ranked.Count > 0
-                && rule.Order.Compare(tree.RowOf(ranked[^1].Row), tree.RowOf(row)) == 0;
+                && rule.Order.Compare(tree.GetRow(ranked[^1].Row), tree.GetRow(row)) == 0;
             if (!sharesPreviousRank)
             {
                 rank = rule.Ranking == Ranking.DenseRank ? rank + 1 : precedingRows + 1;
@@ -140,7 +140,7 @@ internal sealed class TopRows<T, TResult>(
 
             if (count < 0)
             {
-                Output.Change(select(tree.RowOf(change.Row), change.Rank), count);
+                Output.Change(select(tree.GetRow(change.Row), change.Rank), count);
             }
             else if (count > 0)
             {
@@ -150,7 +150,7 @@ internal sealed class TopRows<T, TResult>(
 
         foreach (var change in _added)
         {
-            Output.Change(select(tree.RowOf(change.Row), change.Rank), change.Count);
+            Output.Change(select(tree.GetRow(change.Row), change.Rank), change.Count);
         }
 
         // Negative if the old list's entry comes first. An exhausted list comes last.

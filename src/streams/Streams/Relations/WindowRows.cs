@@ -10,7 +10,7 @@ internal sealed class WindowRows<T, TValue, TResult>(
 {
     private readonly SerdeBytes<T> _rows = new(rows, "relation", isKey: false);
     private readonly SerdeBytes<TValue> _values = new(window.Values!, "relation", isKey: false);
-    private readonly ArrayBufferWriter<byte> _emitted = new();
+    private readonly ArrayBufferWriter<byte> _valuesBuffer = new();
 
     protected override Group Load(byte[] prefix, T first) => new(new RowTree<T>(Store, prefix, 0, _rows, window.Order) { CachesAll = true }, []);
 
@@ -20,7 +20,7 @@ internal sealed class WindowRows<T, TValue, TResult>(
         group.Changed.Add(stored);
         if (stored.Count == 0)
         {
-            Emit(row, stored.Emitted, -1);
+            EmitStoredValues(row, stored.Emitted, -1);
         }
     }
 
@@ -30,7 +30,7 @@ internal sealed class WindowRows<T, TValue, TResult>(
         var next = 0;
         while (next < group.Changed.Count)
         {
-            next = Recompute(group.Tree, group.Changed, next);
+            next = RecomputeAffectedRange(group.Tree, group.Changed, next);
         }
 
         if (window.TimeMs is { } timeMs)
@@ -44,16 +44,16 @@ internal sealed class WindowRows<T, TValue, TResult>(
     /// <summary>Removes the rows that no future change can affect or need.</summary>
     private void RemoveExpiredRows(RowTree<T> tree, Func<T, long> timeMs)
     {
-        var lastBeforeWatermark = tree.From().TakeWhile(row => timeMs(tree.RowOf(row)) < WatermarkMs).LastOrDefault();
+        var lastBeforeWatermark = tree.ScanFrom().TakeWhile(row => timeMs(tree.GetRow(row)) < WatermarkMs).LastOrDefault();
         if (lastBeforeWatermark is null)
         {
             return;
         }
 
         // Later changes sort after that row, so their frames reach no further back than its frame does.
-        var (needed, _, previous) = ReachBack(tree, lastBeforeWatermark);
+        var (needed, _, previous) = CollectEarlierRows(tree, lastBeforeWatermark);
         var firstToKeep = previous ?? needed.FirstOrDefault() ?? lastBeforeWatermark;
-        foreach (var row in tree.Before(firstToKeep).ToList())
+        foreach (var row in tree.ScanBackBefore(firstToKeep).ToList())
         {
             tree.Remove(row);
         }
@@ -61,13 +61,13 @@ internal sealed class WindowRows<T, TValue, TResult>(
 
     /// <summary>Recomputes the rows that one change affects, and those of the next changes while the ranges touch.</summary>
     /// <returns>The index of the first changed row that is not handled yet.</returns>
-    private int Recompute(RowTree<T> tree, List<StoredRow<T>> changed, int next)
+    private int RecomputeAffectedRange(RowTree<T> tree, List<StoredRow<T>> changed, int next)
     {
-        var (slice, affectedStart, previous) = ReachBack(tree, changed[next]);
+        var (slice, affectedStart, previous) = CollectEarlierRows(tree, changed[next]);
         var affectedEnd = slice.Count;
         var lastChanged = changed[next];
         var distance = 1L;
-        using var laterRows = tree.From(changed[next]).GetEnumerator();
+        using var laterRows = tree.ScanFrom(changed[next]).GetEnumerator();
         var hasMore = laterRows.MoveNext();
 
         // Collect the later rows that are affected: changed rows, and rows whose frame includes a changed one.
@@ -88,7 +88,7 @@ internal sealed class WindowRows<T, TValue, TResult>(
                 isChanged = comparison == 0;
             }
 
-            var isAffected = isChanged || window.IsCumulative || Reaches(window.Preceding, tree, row, lastChanged, distance);
+            var isAffected = isChanged || window.IsCumulative || IsInFrame(window.Preceding, tree, row, lastChanged, distance);
             if (!isAffected)
             {
                 break;
@@ -110,7 +110,7 @@ internal sealed class WindowRows<T, TValue, TResult>(
 
         // Add the rows in the frame of the last affected row. They are only input to the computation.
         distance = 1;
-        while (hasMore && affectedEnd > affectedStart && Reaches(window.Following, tree, slice[affectedEnd - 1], laterRows.Current, distance))
+        while (hasMore && affectedEnd > affectedStart && IsInFrame(window.Following, tree, slice[affectedEnd - 1], laterRows.Current, distance))
         {
             distance += laterRows.Current.Count;
             slice.Add(laterRows.Current);
@@ -119,7 +119,7 @@ internal sealed class WindowRows<T, TValue, TResult>(
 
         if (affectedEnd > affectedStart)
         {
-            Update(tree, slice, affectedStart..affectedEnd, previous);
+            ComputeAndEmitValues(tree, slice, affectedStart..affectedEnd, previous);
         }
 
         return next;
@@ -127,13 +127,13 @@ internal sealed class WindowRows<T, TValue, TResult>(
 
     /// <summary>Finds the rows before a changed one that it affects, and before them those that their values need.</summary>
     /// <returns>Both in order, the index of the first affected row, and for a cumulative window the row before all of them.</returns>
-    private (List<StoredRow<T>> Slice, int First, StoredRow<T>? Previous) ReachBack(RowTree<T> tree, StoredRow<T> changed)
+    private (List<StoredRow<T>> Slice, int First, StoredRow<T>? Previous) CollectEarlierRows(RowTree<T> tree, StoredRow<T> changed)
     {
         var slice = new List<StoredRow<T>>();
-        using var earlier = tree.Before(changed).GetEnumerator();
+        using var earlier = tree.ScanBackBefore(changed).GetEnumerator();
         var hasMore = earlier.MoveNext();
         var distance = 1L;
-        while (hasMore && Reaches(window.Following, tree, earlier.Current, changed, distance))
+        while (hasMore && IsInFrame(window.Following, tree, earlier.Current, changed, distance))
         {
             distance += earlier.Current.Count;
             slice.Add(earlier.Current);
@@ -143,7 +143,7 @@ internal sealed class WindowRows<T, TValue, TResult>(
         var affectedCount = slice.Count;
         var firstAffected = slice.Count == 0 ? changed : slice[^1];
         distance = 1;
-        while (hasMore && Reaches(window.Preceding, tree, firstAffected, earlier.Current, distance))
+        while (hasMore && IsInFrame(window.Preceding, tree, firstAffected, earlier.Current, distance))
         {
             distance += earlier.Current.Count;
             slice.Add(earlier.Current);
@@ -155,37 +155,37 @@ internal sealed class WindowRows<T, TValue, TResult>(
         return (slice, slice.Count - affectedCount, previous);
     }
 
-    private static bool Reaches(RowReach<T>? reach, RowTree<T> tree, StoredRow<T> row, StoredRow<T> other, long distance) =>
-        reach?.Invoke(tree.RowOf(row), tree.RowOf(other), distance) == true;
+    private static bool IsInFrame(RowReach<T>? reach, RowTree<T> tree, StoredRow<T> row, StoredRow<T> other, long distance) =>
+        reach?.Invoke(tree.GetRow(row), tree.GetRow(other), distance) == true;
 
-    private void Update(RowTree<T> tree, List<StoredRow<T>> slice, Range affected, StoredRow<T>? previous)
+    private void ComputeAndEmitValues(RowTree<T> tree, List<StoredRow<T>> slice, Range affected, StoredRow<T>? previous)
     {
         var copies = new List<T>(slice.Count);
         foreach (var row in slice)
         {
-            copies.AddRange(Enumerable.Repeat(tree.RowOf(row), checked((int)row.Count)));
+            copies.AddRange(Enumerable.Repeat(tree.GetRow(row), checked((int)row.Count)));
         }
 
-        var previousValue = previous is null ? default : ValuesOf(previous.Emitted)[^1];
+        var previousValue = previous is null ? default : DecodeValues(previous.Emitted)[^1];
         var values = window.Compute(copies, previousValue);
         var valueIndex = (int)slice[..affected.Start].Sum(row => row.Count);
         foreach (var row in slice[affected])
         {
-            _emitted.ResetWrittenCount();
+            _valuesBuffer.ResetWrittenCount();
             for (var i = 0; i < row.Count; i++)
             {
                 using var bytes = _values.Write(values[valueIndex + i]);
-                StateBytes.WriteBytes(_emitted, bytes.Span);
+                StateBytes.WriteBytes(_valuesBuffer, bytes.Span);
             }
 
-            if (!_emitted.WrittenSpan.SequenceEqual(row.Emitted))
+            if (!_valuesBuffer.WrittenSpan.SequenceEqual(row.Emitted))
             {
-                Emit(tree.RowOf(row), row.Emitted, -1);
-                row.Emitted = _emitted.WrittenSpan.ToArray();
-                tree.Touch(row);
+                EmitStoredValues(tree.GetRow(row), row.Emitted, -1);
+                row.Emitted = _valuesBuffer.WrittenSpan.ToArray();
+                tree.MarkChanged(row);
                 for (var i = 0; i < row.Count; i++)
                 {
-                    Output.Change(select(tree.RowOf(row), values[valueIndex + i]), 1);
+                    Output.Change(select(tree.GetRow(row), values[valueIndex + i]), 1);
                 }
             }
 
@@ -193,15 +193,15 @@ internal sealed class WindowRows<T, TValue, TResult>(
         }
     }
 
-    private void Emit(T row, byte[] emitted, long count)
+    private void EmitStoredValues(T row, byte[] emitted, long count)
     {
-        foreach (var value in ValuesOf(emitted))
+        foreach (var value in DecodeValues(emitted))
         {
             Output.Change(select(row, value), count);
         }
     }
 
-    private List<TValue> ValuesOf(ReadOnlySpan<byte> emitted)
+    private List<TValue> DecodeValues(ReadOnlySpan<byte> emitted)
     {
         var values = new List<TValue>();
         while (!emitted.IsEmpty)

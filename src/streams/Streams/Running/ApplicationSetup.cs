@@ -9,7 +9,7 @@ namespace Milena.Streams;
 /// <summary>What the parts of a running application share.</summary>
 internal sealed class ApplicationSetup(Topology topology, string applicationId, MilenaClient client, StreamsOptions options)
 {
-    private readonly IReadOnlyList<Subtopology> _subtopologies = Subtopology.Of(topology);
+    private readonly IReadOnlyList<Subtopology> _subtopologies = Subtopology.SplitTopology(topology);
     private readonly ConcurrentDictionary<string, int> _subtopologyIds = new();
     private volatile bool _isPaused;
 
@@ -39,9 +39,9 @@ internal sealed class ApplicationSetup(Topology topology, string applicationId, 
     /// </summary>
     public ConsumerOptions ReadingStores { get; } = new() { MaxBatchRecords = 200, ReadCommitted = true };
 
-    public TopicNames Names { get; } = topology.NamesFor(applicationId);
+    public TopicNames Names { get; } = topology.CreateTopicNames(applicationId);
 
-    public IReadOnlyList<TimedTopic> TimedTopics { get; } = TimedTopic.Of(topology, options.Upstream?.Topics.Keys);
+    public IReadOnlyList<TimedTopic> TimedTopics { get; } = TimedTopic.FindAll(topology, options.Upstream?.Topics.Keys);
 
     public ILogger Logger { get; } = options.Logs.CreateLogger("Milena.Streams");
 
@@ -63,7 +63,7 @@ internal sealed class ApplicationSetup(Topology topology, string applicationId, 
     /// A thread's producer options. With an instance id, the transactional id is the same after a restart, so that open transactions are aborted
     /// without waiting for their timeout.
     /// </summary>
-    public ProducerOptions ProducerOf(int thread)
+    public ProducerOptions GetProducerOptions(int thread)
     {
         if (!options.ExactlyOnce)
         {
@@ -77,12 +77,12 @@ internal sealed class ApplicationSetup(Topology topology, string applicationId, 
     public bool HasState(Subtopology subtopology) => subtopology.Stores.Any(store => topology.Stores[store] is { IsLogged: true, IsGlobal: false });
 
     /// <summary>The topics that a subtopology reads, of those that exist.</summary>
-    public IEnumerable<string> TopicsOf(Subtopology subtopology, IEnumerable<string> existing) =>
+    public IEnumerable<string> GetSourceTopics(Subtopology subtopology, IEnumerable<string> existing) =>
         existing.Where(topic => subtopology.Sources.Any(source => source.Reads(topic, Names)));
 
     /// <summary>The task that reads a partition.</summary>
     /// <exception cref="StreamsException">Several sources read the partition's topic.</exception>
-    public TaskId TaskOf(TopicPartition partition) => new(_subtopologyIds.GetOrAdd(partition.Topic, SubtopologyIdOf), partition.Partition);
+    public TaskId GetTaskId(TopicPartition partition) => new(_subtopologyIds.GetOrAdd(partition.Topic, FindSubtopologyId), partition.Partition);
 
     /// <exception cref="StreamsException">Several sources read one of the topics.</exception>
     public void CheckSources(IEnumerable<string> topics)
@@ -93,18 +93,18 @@ internal sealed class ApplicationSetup(Topology topology, string applicationId, 
             if (sources.Count > 1)
             {
                 throw new StreamsException(
-                    $"The topic {topic} would be read by {string.Join(" and by ", sources.Select(Describe))}, and a record goes to one source. "
+                    $"The topic {topic} would be read by {string.Join(" and by ", sources.Select(DescribeSource))}, and a record goes to one source. "
                         + "Choose patterns that no topic matches twice, or read it once and use the result for both.");
             }
         }
     }
 
-    private static string Describe(SourceDefinition source) =>
+    private static string DescribeSource(SourceDefinition source) =>
         source.Pattern is { } pattern ? $"{source.Name} with the pattern {pattern}" : source.Name;
 
-    private int SubtopologyIdOf(string topic)
+    private int FindSubtopologyId(string topic)
     {
         CheckSources([topic]);
-        return Subtopologies.First(subtopology => TopicsOf(subtopology, [topic]).Any()).Id;
+        return Subtopologies.First(subtopology => GetSourceTopics(subtopology, [topic]).Any()).Id;
     }
 }

@@ -9,10 +9,10 @@ namespace Milena.Streams;
 /// <remarks><see cref="ProcessedRecords"/> deletes their records instead, by stream time.</remarks>
 internal static partial class ChangelogRetention
 {
-    private static readonly KeyValuePair<string, string>[] Unlimited = [new("retention.ms", "-1"), new("retention.bytes", "-1")];
+    private static readonly KeyValuePair<string, string>[] UnlimitedRetention = [new("retention.ms", "-1"), new("retention.bytes", "-1")];
 
     /// <summary>The settings of a store's changelog topic. If a name occurs twice, the later value applies.</summary>
-    public static IEnumerable<KeyValuePair<string, string>> SettingsOf(StoreDefinition store)
+    public static IEnumerable<KeyValuePair<string, string>> GetTopicSettings(StoreDefinition store)
     {
         if (store.Retention is null)
         {
@@ -23,17 +23,17 @@ internal static partial class ChangelogRetention
         [
             new("cleanup.policy", "compact,delete"),
             new("message.timestamp.type", "CreateTime"),
-            .. Unlimited,
+            .. UnlimitedRetention,
             .. store.TopicSettings,
         ];
     }
 
     /// <summary>Removes the retention limits from topics that an earlier version or Kafka Streams created. A rejection is logged.</summary>
     /// <exception cref="ClientException">The cluster does not respond.</exception>
-    public static async Task LiftAsync(ApplicationSetup setup, IReadOnlyCollection<string> existing, CancellationToken cancellation)
+    public static async Task RemoveLimitsAsync(ApplicationSetup setup, IReadOnlyCollection<string> existing, CancellationToken cancellation)
     {
-        var stores = setup.Topology.Stores.Values.Where(store => store.IsPurged && existing.Contains(setup.Names.ChangelogOf(store.Name)))
-            .ToDictionary(store => ConfigResource.Topic(setup.Names.ChangelogOf(store.Name)));
+        var stores = setup.Topology.Stores.Values.Where(store => store.IsPurged && existing.Contains(setup.Names.GetChangelogTopic(store.Name)))
+            .ToDictionary(store => ConfigResource.Topic(setup.Names.GetChangelogTopic(store.Name)));
         if (stores.Count == 0)
         {
             return;
@@ -44,7 +44,7 @@ internal static partial class ChangelogRetention
         foreach (var (topic, settings) in described.Values)
         {
             // A limit that the application has set for the store stays.
-            var topicChanges = Unlimited
+            var topicChanges = UnlimitedRetention
                 .Where(setting => !stores[topic].TopicSettings.ContainsKey(setting.Key))
                 .Where(setting => settings.GetValueOrDefault(setting.Key)?.Value != setting.Value)
                 .Select(setting => ConfigChange.Set(setting.Key, setting.Value))

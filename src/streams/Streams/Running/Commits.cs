@@ -59,7 +59,7 @@ internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, P
 
     /// <summary>Waits for the service calls of the tasks, and then for those that their held-back updates cause.</summary>
     /// <returns>False if some have not ended in time.</returns>
-    protected async Task<bool> EndCallsAsync(List<RunningTask> tasks, TimeSpan timeout)
+    protected async Task<bool> TryFinishCallsAsync(List<RunningTask> tasks, TimeSpan timeout)
     {
         bool HasUnfinishedCalls() => tasks.Exists(running => running.Task.Context.Calls.AreUnfinished);
         var time = setup.Options.Time;
@@ -88,13 +88,13 @@ internal abstract class Commits(ApplicationSetup setup, ProducerOutput output, P
         return false;
     }
 
-    protected void Committed(IReadOnlyCollection<RunningTask> tasks, IReadOnlyDictionary<TopicPartition, CommittedOffset> positions)
+    protected void OnCommitted(IReadOnlyCollection<RunningTask> tasks, IReadOnlyDictionary<TopicPartition, CommittedOffset> positions)
     {
         foreach (var task in tasks)
         {
-            task.Committed(positions);
+            task.MarkCommitted(positions);
         }
 
-        processed.Delete(tasks, positions);
+        processed.PurgeIfDue(tasks, positions);
     }
 }

@@ -20,16 +20,16 @@ internal static class DeadLetters
         KeyValuePair<string, byte[]?>[] headers =
         [
             .. record.Headers,
-            Header("__streams.errors.exception", failed.Error.GetType().FullName!),
-            Header("__streams.errors.message", failed.Error.Message),
-            Header("__streams.errors.stacktrace", failed.Error.ToString()),
-            Header("__streams.errors.topic", record.Topic),
-            Header("__streams.errors.partition", record.Partition.ToString(CultureInfo.InvariantCulture)),
-            Header("__streams.errors.offset", record.Offset.ToString(CultureInfo.InvariantCulture)),
+            CreateHeader("__streams.errors.exception", failed.Error.GetType().FullName!),
+            CreateHeader("__streams.errors.message", failed.Error.Message),
+            CreateHeader("__streams.errors.stacktrace", failed.Error.ToString()),
+            CreateHeader("__streams.errors.topic", record.Topic),
+            CreateHeader("__streams.errors.partition", record.Partition.ToString(CultureInfo.InvariantCulture)),
+            CreateHeader("__streams.errors.offset", record.Offset.ToString(CultureInfo.InvariantCulture)),
         ];
         // The next commit waits for it, and fails if it cannot be written.
         producer.PostAsync(topic, record.Key, record.Value, headers, timestamp: record.Timestamp).AsTask().GetAwaiter().GetResult();
     }
 
-    private static KeyValuePair<string, byte[]?> Header(string name, string value) => new(name, Encoding.UTF8.GetBytes(value));
+    private static KeyValuePair<string, byte[]?> CreateHeader(string name, string value) => new(name, Encoding.UTF8.GetBytes(value));
 }

@@ -7,7 +7,7 @@ namespace Milena.Streams;
 internal sealed class EmptyPartitions(TimeSpan maxIdle, TimeProvider time)
 {
     /// <summary>When the task began to wait for each partition that it has read to the end.</summary>
-    private readonly Dictionary<TopicPartition, long> _since = [];
+    private readonly Dictionary<TopicPartition, long> _idleSince = [];
 
     /// <summary>Whether the earliest record that waits may be taken.</summary>
     /// <param name="lag">The number of unread records of a partition; null until the broker has reported it.</param>
@@ -23,21 +23,21 @@ internal sealed class EmptyPartitions(TimeSpan maxIdle, TimeProvider time)
         {
             if (queue.Count > 0)
             {
-                if (_since.Count > 0)
+                if (_idleSince.Count > 0)
                 {
-                    _since.Remove(queue.Partition);
+                    _idleSince.Remove(queue.Partition);
                 }
             }
             else if (lag(queue.Partition) != 0)
             {
-                _since.Remove(queue.Partition);
+                _idleSince.Remove(queue.Partition);
                 mayProceed = false;
             }
             else if (maxIdle > TimeSpan.Zero)
             {
                 // Start the timer even if the task already waits for another partition, so that the waits run concurrently.
-                _since.TryAdd(queue.Partition, time.GetTimestamp());
-                mayProceed &= time.GetElapsedTime(_since[queue.Partition]) >= maxIdle;
+                _idleSince.TryAdd(queue.Partition, time.GetTimestamp());
+                mayProceed &= time.GetElapsedTime(_idleSince[queue.Partition]) >= maxIdle;
             }
         }
 

@@ -6,7 +6,7 @@ namespace Milena.Streams;
 /// <summary>Keeps the global tables up to date. Each instance of an application has a full copy of them.</summary>
 internal sealed class GlobalTables(ApplicationSetup setup)
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan CatchUpPollTimeout = TimeSpan.FromMilliseconds(200);
 
     private StreamTask? _task;
 
@@ -54,7 +54,7 @@ internal sealed class GlobalTables(ApplicationSetup setup)
             }
             else
             {
-                records = await consumer.NextBatchAsync(Timeout, stopping);
+                records = await consumer.NextBatchAsync(CatchUpPollTimeout, stopping);
             }
 
             ApplyRecords(_task, records);
@@ -76,7 +76,7 @@ internal sealed class GlobalTables(ApplicationSetup setup)
         {
             if (!task.Partitions.Contains(record.TopicPartition))
             {
-                task.Read(record.TopicPartition);
+                task.AddPartition(record.TopicPartition);
             }
 
             task.Add(record);

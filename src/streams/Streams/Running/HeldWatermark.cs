@@ -8,15 +8,15 @@ namespace Milena.Streams;
 /// <param name="DoneOffset">The offset up to which the task has processed the partition after the interval.</param>
 internal sealed record HeldWatermark(Watermark Watermark, long LatestMs, long DoneOffset)
 {
-    private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(300);
+    private static readonly TimeSpan MinIdleInterval = TimeSpan.FromMilliseconds(300);
 
     /// <summary>Waits for the time after which a writer counts as idle.</summary>
     /// <returns>The watermarks that held something back both before and after the wait.</returns>
-    public static async Task<List<HeldWatermark>> NextAsync(
+    public static async Task<List<HeldWatermark>> WaitForStalledAsync(
         Func<IEnumerable<Watermark>> watermarks, StreamsOptions options, CancellationToken stopping)
     {
         var snapshot = watermarks().Select(watermark => (Watermark: watermark, watermark.Held)).ToList();
-        var idleInterval = options.MaxTaskIdle > Interval ? options.MaxTaskIdle : Interval;
+        var idleInterval = options.MaxTaskIdle > MinIdleInterval ? options.MaxTaskIdle : MinIdleInterval;
         await Task.Delay(idleInterval, options.Time, stopping);
 
         var stalled = new List<HeldWatermark>();

@@ -12,15 +12,15 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
 {
     private const string ResetAdvice = "Stop all instances of the application, delete its topics and offsets, and start it again.";
 
-    private static readonly TimeSpan CheckAgain = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan MissingTopicPollInterval = TimeSpan.FromSeconds(1);
 
     private readonly SemaphoreSlim _mutex = new(1, 1);
 
     /// <summary>The last seen partition counts of the source and repartition topics. Replaced, never changed.</summary>
-    private volatile IReadOnlyDictionary<string, int> _read = new Dictionary<string, int>();
+    private volatile IReadOnlyDictionary<string, int> _knownPartitionCounts = new Dictionary<string, int>();
 
     /// <summary>The internal topics that are known to have existed.</summary>
-    private readonly HashSet<string> _own = [];
+    private readonly HashSet<string> _knownInternalTopics = [];
 
     /// <summary>
     /// Called before a thread starts. The first call waits until all source topics exist; later calls continue with those that remain.
@@ -31,60 +31,60 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
     /// </exception>
     public async Task PrepareAsync(CancellationToken cancellation)
     {
-        var partitions = await FindSourcesAsync(waitsForMissing: _read.Count == 0, cancellation);
+        var partitions = await CountSourcePartitionsAsync(waitsForMissing: _knownPartitionCounts.Count == 0, cancellation);
         setup.CheckSources(partitions.Keys);
-        await AdaptAsync(partitions, cancellation);
+        await ReconcileAsync(partitions, cancellation);
     }
 
     /// <summary>Called before tasks are assigned, so that each task's changelog partitions exist.</summary>
     /// <param name="topics">The partition counts of the existing topics.</param>
     /// <exception cref="StreamsException">As <see cref="PrepareAsync"/>.</exception>
-    public Task FollowAsync(IReadOnlyDictionary<string, int> topics, CancellationToken cancellation)
+    public Task ReconcileIfChangedAsync(IReadOnlyDictionary<string, int> topics, CancellationToken cancellation)
     {
-        var isUnchanged = topics.All(topic => _read.GetValueOrDefault(topic.Key) == topic.Value);
-        return isUnchanged ? Task.CompletedTask : AdaptAsync(topics, cancellation);
+        var isUnchanged = topics.All(topic => _knownPartitionCounts.GetValueOrDefault(topic.Key) == topic.Value);
+        return isUnchanged ? Task.CompletedTask : ReconcileAsync(topics, cancellation);
     }
 
     public void Dispose() => _mutex.Dispose();
 
     /// <param name="settings">If a name occurs twice, the later value applies.</param>
-    private static NewTopic Topic(string name, int partitions, int? replicas, params IEnumerable<KeyValuePair<string, string>> settings) =>
+    private static NewTopic DefineTopic(string name, int partitions, int? replicas, params IEnumerable<KeyValuePair<string, string>> settings) =>
         new(name, partitions, replicas) { Configs = settings.Reverse().DistinctBy(setting => setting.Key).ToDictionary() };
 
-    private async Task AdaptAsync(IReadOnlyDictionary<string, int> sourcePartitions, CancellationToken cancellation)
+    private async Task ReconcileAsync(IReadOnlyDictionary<string, int> sourcePartitions, CancellationToken cancellation)
     {
         await _mutex.WaitAsync(cancellation);
         try
         {
             var partitions = sourcePartitions.ToDictionary();
-            var existing = await CountOwnAsync(cancellation);
-            CountRepartitioned(partitions, existing);
-            CheckUnchanged(partitions);
+            var existing = await CountInternalPartitionsAsync(cancellation);
+            AddRepartitionCounts(partitions, existing);
+            CheckStatefulSourcesUnchanged(partitions);
             CheckCopartitioned(partitions);
 
             var topics = setup.Topology.InternalTopics.Keys
-                .Select(topic => Repartition(topic, partitions[setup.Names.Of(topic)]))
+                .Select(topic => DefineRepartitionTopic(topic, partitions[setup.Names.ResolveTopic(topic)]))
                 .ToList();
             var resized = new List<NewTopic>();
             foreach (var subtopology in setup.Subtopologies)
             {
-                foreach (var changelog in ChangelogsOf(subtopology, partitions))
+                foreach (var changelog in DefineChangelogTopics(subtopology, partitions))
                 {
                     topics.Add(changelog);
                     if (existing.TryGetValue(changelog.Name, out var count) && count != changelog.Partitions)
                     {
-                        await CheckMayGrowAsync(subtopology, changelog, count, partitions, cancellation);
+                        await CheckChangelogMayGrowAsync(subtopology, changelog, count, partitions, cancellation);
                         resized.Add(changelog);
                     }
                 }
             }
 
-            await CreateAsync([.. topics.Where(topic => !existing.ContainsKey(topic.Name))], cancellation);
-            await GrowAsync([.. resized.Where(topic => existing[topic.Name] < topic.Partitions)], cancellation);
-            await ChangelogRetention.LiftAsync(setup, [.. existing.Keys.Except(_own)], cancellation);
-            _own.UnionWith(topics.Select(topic => topic.Name));
+            await CreateMissingTopicsAsync([.. topics.Where(topic => !existing.ContainsKey(topic.Name))], cancellation);
+            await AddPartitionsAsync([.. resized.Where(topic => existing[topic.Name] < topic.Partitions)], cancellation);
+            await ChangelogRetention.RemoveLimitsAsync(setup, [.. existing.Keys.Except(_knownInternalTopics)], cancellation);
+            _knownInternalTopics.UnionWith(topics.Select(topic => topic.Name));
             // Remember the counts of deleted topics too, because a topic may be created again with another count.
-            _read = partitions.Concat(_read.Where(topic => !partitions.ContainsKey(topic.Key))).ToDictionary();
+            _knownPartitionCounts = partitions.Concat(_knownPartitionCounts.Where(topic => !partitions.ContainsKey(topic.Key))).ToDictionary();
         }
         finally
         {
@@ -92,7 +92,7 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         }
     }
 
-    private async Task<Dictionary<string, int>> FindSourcesAsync(bool waitsForMissing, CancellationToken cancellation)
+    private async Task<Dictionary<string, int>> CountSourcePartitionsAsync(bool waitsForMissing, CancellationToken cancellation)
     {
         var needed = setup.Topology.Nodes.OfType<SourceDefinition>().SelectMany(source => source.Topics)
             .Where(topic => !setup.Topology.InternalTopics.ContainsKey(topic)).Distinct().ToList();
@@ -116,7 +116,7 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
                 Waiting(setup.Logger, setup.ApplicationId, string.Join(", ", found.Errors.Keys));
             }
 
-            await Task.Delay(CheckAgain, setup.Options.Time, cancellation);
+            await Task.Delay(MissingTopicPollInterval, setup.Options.Time, cancellation);
         }
     }
 
@@ -140,12 +140,12 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
     }
 
     /// <summary>The partition counts of the internal topics that exist.</summary>
-    private async Task<Dictionary<string, int>> CountOwnAsync(CancellationToken cancellation)
+    private async Task<Dictionary<string, int>> CountInternalPartitionsAsync(CancellationToken cancellation)
     {
         var changelogs = setup.Topology.Stores.Values
             .Where(store => store is { IsLogged: true, IsGlobal: false })
-            .Select(store => setup.Names.ChangelogOf(store.Name));
-        var names = setup.Topology.InternalTopics.Keys.Select(setup.Names.Of).Concat(changelogs).ToList();
+            .Select(store => setup.Names.GetChangelogTopic(store.Name));
+        var names = setup.Topology.InternalTopics.Keys.Select(setup.Names.ResolveTopic).Concat(changelogs).ToList();
         var described = await setup.Client.Admin.DescribeTopicsAsync(names, cancellation: cancellation);
         return described.Values.ToDictionary(topic => topic.Key, topic => topic.Value.Partitions.Count);
     }
@@ -154,14 +154,14 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
     /// Gives a repartition topic the partition count of the topics that it is joined with, or else of its source topics. It keeps
     /// that count when they grow.
     /// </summary>
-    private void CountRepartitioned(Dictionary<string, int> partitions, Dictionary<string, int> existing)
+    private void AddRepartitionCounts(Dictionary<string, int> partitions, Dictionary<string, int> existing)
     {
         var unresolved = setup.Topology.InternalTopics.Keys.ToHashSet();
         foreach (var topic in setup.Topology.InternalTopics.Keys)
         {
-            var name = setup.Names.Of(topic);
+            var name = setup.Names.ResolveTopic(topic);
             var wanted = setup.Topology.InternalTopics[topic];
-            var hasCount = existing.TryGetValue(name, out var count) || _read.TryGetValue(name, out count);
+            var hasCount = existing.TryGetValue(name, out var count) || _knownPartitionCounts.TryGetValue(name, out count);
             if (hasCount && wanted is not null && count != wanted)
             {
                 throw new StreamsException(
@@ -187,13 +187,13 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
 
             foreach (var topic in ready)
             {
-                partitions[setup.Names.Of(topic)] = DerivePartitionCount(topic, partitions);
+                partitions[setup.Names.ResolveTopic(topic)] = DerivePartitionCount(topic, partitions);
                 unresolved.Remove(topic);
             }
         }
     }
 
-    private bool HasUnresolvedInput(string topic, HashSet<string> unresolved) => WritersOf(topic)
+    private bool HasUnresolvedInput(string topic, HashSet<string> unresolved) => FindWriters(topic)
         .SelectMany(subtopology => subtopology.Sources)
         .SelectMany(source => source.Topics)
         .Any(input => input != topic && unresolved.Contains(input));
@@ -201,7 +201,7 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
     private int DerivePartitionCount(string topic, Dictionary<string, int> partitions)
     {
         var joinedTopics = setup.Topology.Copartitioned
-            .Where(group => SourcesOf(group).Any(source => source.Topics.Contains(topic)))
+            .Where(group => FindSources(group).Any(source => source.Topics.Contains(topic)))
             .SelectMany(GetCopartitionedTopics)
             .Where(partitions.ContainsKey)
             .ToList();
@@ -210,17 +210,17 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
             return joinedTopics.Max(name => partitions[name]);
         }
 
-        var inputTopics = WritersOf(topic).SelectMany(subtopology => setup.TopicsOf(subtopology, partitions.Keys));
+        var inputTopics = FindWriters(topic).SelectMany(subtopology => setup.GetSourceTopics(subtopology, partitions.Keys));
         return inputTopics.Select(name => partitions[name]).DefaultIfEmpty(1).Max();
     }
 
     private IEnumerable<string> GetCopartitionedTopics(IReadOnlySet<string> sourceNames) =>
-        SourcesOf(sourceNames).SelectMany(source => source.Topics).Select(setup.Names.Of);
+        FindSources(sourceNames).SelectMany(source => source.Topics).Select(setup.Names.ResolveTopic);
 
-    private IEnumerable<Subtopology> WritersOf(string topic) =>
+    private IEnumerable<Subtopology> FindWriters(string topic) =>
         setup.Subtopologies.Where(subtopology => subtopology.Nodes.Any(node => node is SinkDefinition sink && sink.Topic == topic));
 
-    private IEnumerable<SourceDefinition> SourcesOf(IReadOnlySet<string> names) =>
+    private IEnumerable<SourceDefinition> FindSources(IReadOnlySet<string> names) =>
         setup.Topology.Nodes.OfType<SourceDefinition>().Where(source => names.Contains(source.Name));
 
     private void CheckCopartitioned(Dictionary<string, int> partitions)
@@ -237,7 +237,7 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
             var problem = $"Topics that are joined need equal numbers of partitions, and these have {counts}.";
             // A derived partition count matched the other topics when its topic was created.
             var hasDerivedCount = setup.Topology.InternalTopics.Any(
-                topic => topic.Value is null && topics.Contains(setup.Names.Of(topic.Key)));
+                topic => topic.Value is null && topics.Contains(setup.Names.ResolveTopic(topic.Key)));
             if (hasDerivedCount)
             {
                 throw new StreamsException($"{problem} One of them has changed its number. {ResetAdvice}");
@@ -247,13 +247,13 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         }
     }
 
-    private NewTopic Repartition(string topic, int partitions) => Topic(
-        setup.Names.Of(topic), partitions, setup.Options.ReplicationFactor, new("cleanup.policy", "delete"), new("retention.ms", "-1"),
+    private NewTopic DefineRepartitionTopic(string topic, int partitions) => DefineTopic(
+        setup.Names.ResolveTopic(topic), partitions, setup.Options.ReplicationFactor, new("cleanup.policy", "delete"), new("retention.ms", "-1"),
         new("segment.bytes", "52428800"));
 
-    private IEnumerable<NewTopic> ChangelogsOf(Subtopology subtopology, Dictionary<string, int> partitions)
+    private IEnumerable<NewTopic> DefineChangelogTopics(Subtopology subtopology, Dictionary<string, int> partitions)
     {
-        var taskCount = setup.TopicsOf(subtopology, partitions.Keys).Select(topic => partitions[topic]).DefaultIfEmpty(0).Max();
+        var taskCount = setup.GetSourceTopics(subtopology, partitions.Keys).Select(topic => partitions[topic]).DefaultIfEmpty(0).Max();
         if (taskCount == 0)
         {
             yield break;
@@ -262,35 +262,35 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         var stores = subtopology.Stores.Select(name => setup.Topology.Stores[name]);
         foreach (var store in stores.Where(store => store is { IsLogged: true, IsGlobal: false }))
         {
-            yield return Topic(setup.Names.ChangelogOf(store.Name), taskCount, setup.Options.ReplicationFactor, ChangelogRetention.SettingsOf(store));
+            yield return DefineTopic(setup.Names.GetChangelogTopic(store.Name), taskCount, setup.Options.ReplicationFactor, ChangelogRetention.GetTopicSettings(store));
         }
     }
 
     /// <exception cref="StreamsException">
     /// A topic's partition count has changed, so the state of its keys would be looked up in the wrong partitions.
     /// </exception>
-    private void CheckUnchanged(Dictionary<string, int> partitions)
+    private void CheckStatefulSourcesUnchanged(Dictionary<string, int> partitions)
     {
-        foreach (var topic in setup.Subtopologies.Where(setup.HasState).SelectMany(subtopology => setup.TopicsOf(subtopology, partitions.Keys)))
+        foreach (var topic in setup.Subtopologies.Where(setup.HasState).SelectMany(subtopology => setup.GetSourceTopics(subtopology, partitions.Keys)))
         {
-            if (_read.TryGetValue(topic, out var before) && before != partitions[topic])
+            if (_knownPartitionCounts.TryGetValue(topic, out var before) && before != partitions[topic])
             {
-                throw HasChanged(topic, partitions[topic], before);
+                throw CreatePartitionCountError(topic, partitions[topic], before);
             }
         }
     }
 
     /// <summary>A changelog may grow only for a topic that the application has not read yet, such as a new topic that matches a pattern.</summary>
-    private async Task CheckMayGrowAsync(
+    private async Task CheckChangelogMayGrowAsync(
         Subtopology subtopology, NewTopic changelog, int existingCount, Dictionary<string, int> partitions, CancellationToken cancellation)
     {
         if (changelog.Partitions < existingCount)
         {
             // A source topic with more partitions may have been deleted. That is ruled out only at the start and without patterns,
             // when all sources exist.
-            if (_read.Count == 0 && subtopology.Sources.All(source => source.Pattern is null))
+            if (_knownPartitionCounts.Count == 0 && subtopology.Sources.All(source => source.Pattern is null))
             {
-                throw HasChanged(string.Join(" or ", setup.TopicsOf(subtopology, partitions.Keys)), changelog.Partitions!.Value, existingCount);
+                throw CreatePartitionCountError(string.Join(" or ", setup.GetSourceTopics(subtopology, partitions.Keys)), changelog.Partitions!.Value, existingCount);
             }
 
             return;
@@ -298,24 +298,24 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
 
         var offsets = await setup.Client.Admin.ListGroupOffsetsAsync(setup.ApplicationId, cancellation);
         var committedTopics = offsets.Keys.Select(partition => partition.Topic).ToHashSet();
-        foreach (var topic in setup.TopicsOf(subtopology, partitions.Keys))
+        foreach (var topic in setup.GetSourceTopics(subtopology, partitions.Keys))
         {
-            var mayHaveBeenRead = committedTopics.Count == 0 || committedTopics.Contains(topic) || _own.Contains(topic);
+            var mayHaveBeenRead = committedTopics.Count == 0 || committedTopics.Contains(topic) || _knownInternalTopics.Contains(topic);
             if (partitions[topic] > existingCount && mayHaveBeenRead)
             {
-                throw HasChanged(topic, partitions[topic], existingCount);
+                throw CreatePartitionCountError(topic, partitions[topic], existingCount);
             }
         }
     }
 
-    private StreamsException HasChanged(string topic, int currentCount, int previousCount) => new(
+    private StreamsException CreatePartitionCountError(string topic, int currentCount, int previousCount) => new(
         $"The topic {topic} has {currentCount} partitions, and the application {setup.ApplicationId} has state for {previousCount}. "
             + $"Records of a key may come in another partition now than its state is in. {ResetAdvice}");
 
-    private async Task CreateAsync(List<NewTopic> topics, CancellationToken cancellation)
+    private async Task CreateMissingTopicsAsync(List<NewTopic> topics, CancellationToken cancellation)
     {
         // Check with a validate-only create whether a missing topic was deleted. The controller knows a new topic even if a broker does not yet.
-        var known = topics.Where(topic => _own.Contains(topic.Name)).ToList();
+        var known = topics.Where(topic => _knownInternalTopics.Contains(topic.Name)).ToList();
         var validation = await setup.Client.Admin.CreateTopicsAsync(known, validateOnly: true, cancellation);
         if (validation.Succeeded.FirstOrDefault() is { } deletedTopic)
         {
@@ -332,7 +332,7 @@ internal sealed partial class InternalTopics(ApplicationSetup setup) : IDisposab
         }
     }
 
-    private async Task GrowAsync(List<NewTopic> topics, CancellationToken cancellation)
+    private async Task AddPartitionsAsync(List<NewTopic> topics, CancellationToken cancellation)
     {
         var grown = await setup.Client.Admin.CreatePartitionsAsync(
             topics.Select(topic => new NewPartitions(topic.Name, topic.Partitions!.Value)), cancellation: cancellation);

@@ -10,7 +10,7 @@ namespace Milena.Streams;
 internal sealed partial class LocalState(ApplicationSetup setup)
 {
     /// <summary>How long a closing task waits for the end offsets of its changelogs.</summary>
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan EndOffsetsTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>How long the state of tasks that run elsewhere stays at least (<c>state.cleanup.delay.ms</c>).</summary>
     private static readonly TimeSpan CleanupDelay = TimeSpan.FromMinutes(10);
@@ -19,7 +19,7 @@ internal sealed partial class LocalState(ApplicationSetup setup)
     private readonly StateFolder? _folder = CreateFolder(setup);
 
     /// <summary>The tasks that have state on the local disk.</summary>
-    public IReadOnlyCollection<TaskId> Tasks()
+    public IReadOnlyCollection<TaskId> FindSavedTasks()
     {
         try
         {
@@ -46,7 +46,7 @@ internal sealed partial class LocalState(ApplicationSetup setup)
         ThreadTask task, IReadOnlyDictionary<TopicPartition, long> starts, IReadOnlyDictionary<TopicPartition, long> ends,
         CancellationToken cancellation)
     {
-        var stores = StoresOf(task);
+        var stores = GetPersistentStores(task);
         if (stores.Count == 0)
         {
             return;
@@ -93,7 +93,7 @@ internal sealed partial class LocalState(ApplicationSetup setup)
     /// must process nothing more.
     /// </summary>
     /// <returns>The positions by changelog partition, without stores that cannot be saved.</returns>
-    public async Task<Dictionary<TopicPartition, StoreCheckpoint>> PositionsAsync(IEnumerable<ThreadTask> tasks, MembershipCheck membership)
+    public async Task<Dictionary<TopicPartition, StoreCheckpoint>> CreateCheckpointsAsync(IEnumerable<ThreadTask> tasks, MembershipCheck membership)
     {
         var topicIds = tasks.SelectMany(task => task.TopicIds).ToDictionary();
         if (topicIds.Count == 0)
@@ -101,14 +101,14 @@ internal sealed partial class LocalState(ApplicationSetup setup)
             return [];
         }
 
-        using var timeout = new CancellationTokenSource(Timeout);
+        using var timeout = new CancellationTokenSource(EndOffsetsTimeout);
         try
         {
             var now = setup.Options.Time.GetUtcNow();
             var ends =
                 await setup.Client.Admin.ListOffsetsAsync(topicIds.ToDictionary(id => id.Key, _ => OffsetSpec.Latest), cancellation: timeout.Token);
             // Check the membership after reading the offsets: if the thread is still a member, no other instance has written to these changelogs.
-            await membership.QueryAsync(timeout.Token);
+            await membership.QueryMembershipAsync(timeout.Token);
             return topicIds.ToDictionary(id => id.Key, id => new StoreCheckpoint(id.Value, ends[id.Key].Offset ?? -1, now));
         }
         catch (Exception e) when (e is ClientException or TasksTakenException or OperationCanceledException)
@@ -121,7 +121,7 @@ internal sealed partial class LocalState(ApplicationSetup setup)
     /// <summary>Called before the stores of a task are closed.</summary>
     public void Save(ThreadTask task, Dictionary<TopicPartition, StoreCheckpoint> positions)
     {
-        foreach (var (partition, store) in StoresOf(task).Where(store => positions.ContainsKey(store.Key)))
+        foreach (var (partition, store) in GetPersistentStores(task).Where(store => positions.ContainsKey(store.Key)))
         {
             try
             {
@@ -161,14 +161,14 @@ internal sealed partial class LocalState(ApplicationSetup setup)
         return new StateFolder(directory, setup.ApplicationId);
     }
 
-    private Dictionary<TopicPartition, IPersistentStore> StoresOf(ThreadTask task)
+    private Dictionary<TopicPartition, IPersistentStore> GetPersistentStores(ThreadTask task)
     {
         if (_folder is null)
         {
             return [];
         }
 
-        return task.LoggedStores(setup)
+        return task.GetLoggedStores(setup)
             .Where(store => store.Value is IPersistentStore { Shape: not null })
             .ToDictionary(store => store.Key, store => (IPersistentStore)store.Value);
     }

@@ -11,15 +11,15 @@ namespace Milena.Streams;
 internal sealed class Lookahead : IAsyncDisposable
 {
     /// <summary>With a smaller lag, the task catches up soon enough without a lookahead.</summary>
-    private const int MinRecords = 20_000;
+    private const int MinLag = 20_000;
 
     /// <summary>If the lookahead has more records to read, the task pauses until it is done.</summary>
-    private const int MaxRecordsBesideTask = 200_000;
+    private const int MaxRecordsWithoutPause = 200_000;
 
     /// <summary>An open transaction may block the read.</summary>
-    private const int MaxWaits = 20;
+    private const int MaxEmptyPolls = 20;
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollTimeout = TimeSpan.FromMilliseconds(100);
 
     private readonly BorrowedBytes _bytes = new();
     private readonly Consumer<ArraySegment<byte>, ArraySegment<byte>> _consumer;
@@ -34,7 +34,7 @@ internal sealed class Lookahead : IAsyncDisposable
     public async Task<Dictionary<Watermark, long>> FindEarliestAsync(
         IEnumerable<(HeldWatermark Held, long EndOffset)> ranges, CancellationToken cancellation)
     {
-        var lagging = ranges.Where(range => range.EndOffset - range.Held.DoneOffset >= MinRecords)
+        var lagging = ranges.Where(range => range.EndOffset - range.Held.DoneOffset >= MinLag)
             .Select(range => (range.Held, range.EndOffset, Times: _times.GetValue(range.Held.Watermark, _ => new EarliestTimes())))
             .ToList();
         try
@@ -42,12 +42,12 @@ internal sealed class Lookahead : IAsyncDisposable
             foreach (var (stalled, end, times) in lagging)
             {
                 times.RemoveBelow(stalled.DoneOffset);
-                stalled.Watermark.AwaitsLookahead = end - times.EndOffset > MaxRecordsBesideTask;
+                stalled.Watermark.AwaitsLookahead = end - times.EndOffset > MaxRecordsWithoutPause;
             }
 
             foreach (var (stalled, end, times) in lagging.Where(range => range.Times.EndOffset < range.EndOffset))
             {
-                await ReadAsync(stalled.Watermark.Partition, times, end, cancellation);
+                await ReadTimestampsAsync(stalled.Watermark.Partition, times, end, cancellation);
             }
         }
         finally
@@ -61,16 +61,16 @@ internal sealed class Lookahead : IAsyncDisposable
 
     public ValueTask DisposeAsync() => _consumer.DisposeAsync();
 
-    private async Task ReadAsync(TopicPartition partition, EarliestTimes times, long endOffset, CancellationToken cancellation)
+    private async Task ReadTimestampsAsync(TopicPartition partition, EarliestTimes times, long endOffset, CancellationToken cancellation)
     {
         var startOffsets = await _consumer.BeginningOffsetsAsync([partition], cancellation);
         times.SkipTo(startOffsets[partition]);
         _consumer.Assign(new Dictionary<TopicPartition, long> { [partition] = times.EndOffset });
         var emptyPolls = 0;
-        while (times.EndOffset < endOffset && emptyPolls < MaxWaits)
+        while (times.EndOffset < endOffset && emptyPolls < MaxEmptyPolls)
         {
             _bytes.Reuse();
-            var records = await _consumer.NextBatchAsync(Timeout, cancellation);
+            var records = await _consumer.NextBatchAsync(PollTimeout, cancellation);
             emptyPolls = records.Count == 0 ? emptyPolls + 1 : 0;
             foreach (var record in records)
             {

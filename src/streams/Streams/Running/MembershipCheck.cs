@@ -11,29 +11,29 @@ internal sealed class TasksTakenException(string message) : StreamsException(mes
 internal sealed class MembershipCheck(ApplicationSetup setup, Func<string?> memberId)
 {
     /// <summary>How long a confirmed membership is trusted. The rest of the session timeout is a margin for writes that are in flight.</summary>
-    private readonly TimeSpan _trust = setup.Options.Consumer.SessionTimeout * 3 / 4;
+    private readonly TimeSpan _trustPeriod = setup.Options.Consumer.SessionTimeout * 3 / 4;
 
-    private Moment _confirmed = Moment.Now(setup.Options.Time);
+    private Moment _confirmedAt = Moment.Now(setup.Options.Time);
 
     /// <summary>Call it when the group has accepted a request from the thread.</summary>
     /// <param name="sentAt">When that was sent.</param>
-    public void Confirm(Moment sentAt) => _confirmed = sentAt;
+    public void Confirm(Moment sentAt) => _confirmedAt = sentAt;
 
     /// <summary>Called before state is written. Asks the group only if the membership has not been confirmed recently.</summary>
     /// <exception cref="TasksTakenException">The thread is no longer a member.</exception>
     /// <exception cref="ClientException">The group does not respond.</exception>
-    public async ValueTask EnsureAsync()
+    public async ValueTask EnsureMembershipAsync()
     {
         var now = Moment.Now(setup.Options.Time);
-        if (now.Since(_confirmed, setup.Options.Time) > _trust)
+        if (now.GetElapsedSince(_confirmedAt, setup.Options.Time) > _trustPeriod)
         {
-            await QueryAsync(CancellationToken.None);
+            await QueryMembershipAsync(CancellationToken.None);
         }
     }
 
     /// <summary>Asks the group whether the thread is a member.</summary>
-    /// <inheritdoc cref="EnsureAsync" path="/exception"/>
-    public async Task QueryAsync(CancellationToken cancellation)
+    /// <inheritdoc cref="EnsureMembershipAsync" path="/exception"/>
+    public async Task QueryMembershipAsync(CancellationToken cancellation)
     {
         var now = Moment.Now(setup.Options.Time);
         var group = await setup.Client.Admin.DescribeGroupAsync(setup.ApplicationId, cancellation: cancellation);
@@ -43,7 +43,7 @@ internal sealed class MembershipCheck(ApplicationSetup setup, Func<string?> memb
                 $"The group {setup.ApplicationId} has given the tasks of this instance to others, as it did not hear from it.");
         }
 
-        _confirmed = now;
+        _confirmedAt = now;
     }
 }
 
@@ -53,7 +53,7 @@ internal readonly record struct Moment(long Timestamp, DateTimeOffset Utc)
     public static Moment Now(TimeProvider time) => new(time.GetTimestamp(), time.GetUtcNow());
 
     /// <summary>The elapsed time, by the clock that shows more.</summary>
-    public TimeSpan Since(in Moment before, TimeProvider time)
+    public TimeSpan GetElapsedSince(in Moment before, TimeProvider time)
     {
         var monotonic = time.GetElapsedTime(before.Timestamp, Timestamp);
         var wallClock = Utc - before.Utc;

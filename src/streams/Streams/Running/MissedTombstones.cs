@@ -19,7 +19,7 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
     private const int BytesPerHash = 64;
 
     /// <summary>No tombstone below this offset is still needed. A partition whose leader has no purged offset has no entry.</summary>
-    private readonly Dictionary<TopicPartition, long> _verified = [];
+    private readonly Dictionary<TopicPartition, long> _verifiedOffsets = [];
     private readonly List<(TopicPartition Partition, long Committed, List<byte[]> Keys)> _missed = [];
 
     /// <summary>Call it before a commit, and after its records were fetched: a broker raises the purged offset before it removes anything.</summary>
@@ -30,7 +30,7 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
         var owners = new Dictionary<TopicPartition, MissedTombstones>();
         foreach (var owner in tasks.Select(running => running.Tombstones).OfType<MissedTombstones>())
         {
-            foreach (var partition in owner._verified.Keys.Where(positions.ContainsKey))
+            foreach (var partition in owner._verifiedOffsets.Keys.Where(positions.ContainsKey))
             {
                 owners.Add(partition, owner);
             }
@@ -44,7 +44,7 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
         foreach (var (partition, purged) in await PurgedOffsets.FindAsync(setup.Client, owners.Keys, CancellationToken.None))
         {
             // Not even an offset below the purged one is safe to commit: the next leader may have a lower one, and no start would repair then.
-            var verified = owners[partition]._verified;
+            var verified = owners[partition]._verifiedOffsets;
             if (purged > verified[partition])
             {
                 throw new MissedTombstonesException(partition);
@@ -68,7 +68,7 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
             var hasPurgedOffset = purgedOffsets.TryGetValue(partition, out var purged);
             if (hasPurgedOffset)
             {
-                _verified[partition] = Math.Max(purged, offset);
+                _verifiedOffsets[partition] = Math.Max(purged, offset);
             }
 
             if (offset <= 0)
@@ -80,7 +80,7 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
             if (mayHaveMissed)
             {
                 var stores = tables[partition.Topic].Select(name => (IRawKeys)task.Stores[name]);
-                var deletedKeys = await FindDeletedAsync(partition, offset, purged, stores, cancellation);
+                var deletedKeys = await FindDeletedKeysAsync(partition, offset, purged, stores, cancellation);
                 _missed.Add((partition, offset, deletedKeys));
             }
         }
@@ -96,7 +96,7 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
                 continue;
             }
 
-            var queue = task.QueueOf(partition);
+            var queue = task.GetQueue(partition);
             var time = DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, queue.DoneTimeMs));
             foreach (var key in keys)
             {
@@ -133,7 +133,7 @@ internal sealed partial class MissedTombstones(ApplicationSetup setup, StreamTas
     }
 
     /// <summary>The stores' keys that have no value in the topic. Deleting one early is harmless: any later record of it is still read.</summary>
-    private async Task<List<byte[]>> FindDeletedAsync(
+    private async Task<List<byte[]>> FindDeletedKeysAsync(
         TopicPartition partition, long committed, long purged, IEnumerable<IRawKeys> stores, CancellationToken cancellation)
     {
         await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(null, setup.ReadingStores with { OffsetReset = OffsetReset.Earliest });

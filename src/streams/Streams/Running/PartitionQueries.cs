@@ -53,7 +53,7 @@ public sealed record QueryResult<T>(IReadOnlyDictionary<int, PartitionResult<T>>
 /// <summary>Queries with a result for each partition, and with positions: version 2 of Kafka Streams' interactive queries.</summary>
 public static class PartitionQueries
 {
-    private static readonly Dictionary<TopicPartition, long> Unknown = [];
+    private static readonly Dictionary<TopicPartition, long> UnknownPosition = [];
 
     /// <summary>Runs a query on this instance's partitions of a store. It sends no request.</summary>
     /// <remarks>It waits until the threads are between two records, so a step of the topology must not wait for the result.</remarks>
@@ -73,7 +73,7 @@ public static class PartitionQueries
         where TStore : class, IStateStore
     {
         scope ??= new QueryScope();
-        Check(application, store, typeof(TStore), scope);
+        ValidateQuery(application, store, typeof(TStore), scope);
         var results = new Dictionary<int, PartitionResult<T>>();
         foreach (var thread in application.Threads.Where(thread => thread.Tasks.Any(running => IsRequested(running.Task))))
         {
@@ -82,7 +82,7 @@ public static class PartitionQueries
             {
                 foreach (var running in thread.Tasks.Where(running => IsRequested(running.Task)))
                 {
-                    var position = running.IsRestored ? running.Reached() : null;
+                    var position = running.IsRestored ? running.GetAppliedOffsets() : null;
                     tasks.Add((running, position));
                 }
             }
@@ -96,17 +96,17 @@ public static class PartitionQueries
 
         if (scope.WithCopies)
         {
-            foreach (var copy in application.CopiesOf(store).Where(IsRequested))
+            foreach (var copy in application.GetStandbysWithStore(store).Where(IsRequested))
             {
                 var isReady = application.HasCopy(copy.Id);
-                var position = isReady ? Unknown : null;
+                var position = isReady ? UnknownPosition : null;
                 AddResult(copy, position, () => !isReady || application.HasCopy(copy.Id));
             }
         }
 
         foreach (var partition in scope.Partitions ?? [])
         {
-            results.TryAdd(partition, new(PartitionOutcome.NotHere, default, Unknown));
+            results.TryAdd(partition, new(PartitionOutcome.NotHere, default, UnknownPosition));
         }
 
         return new QueryResult<T>(results);
@@ -121,14 +121,14 @@ public static class PartitionQueries
         {
             var result = RunQuery(task, position);
             // A store that was closed during the query has looked empty.
-            results[task.Id.Partition] = isStillHere() ? result : new(PartitionOutcome.NotHere, default, Unknown);
+            results[task.Id.Partition] = isStillHere() ? result : new(PartitionOutcome.NotHere, default, UnknownPosition);
         }
 
         PartitionResult<T> RunQuery(StreamTask task, Dictionary<TopicPartition, long>? position)
         {
             if (position is null)
             {
-                return new(PartitionOutcome.Restoring, default, Unknown);
+                return new(PartitionOutcome.Restoring, default, UnknownPosition);
             }
 
             var isBehindBound = scope.Bound.Any(
@@ -138,7 +138,7 @@ public static class PartitionQueries
                 return new(PartitionOutcome.NotUpToBound, default, position);
             }
 
-            return new(PartitionOutcome.Answered, query(StoreQueries.As<TStore>(task.Stores[store])), position);
+            return new(PartitionOutcome.Answered, query(StoreQueries.CastStore<TStore>(task.Stores[store])), position);
         }
     }
 
@@ -153,10 +153,10 @@ public static class PartitionQueries
         return definition == typeof(IKeyValueStore<,>) || definition == typeof(IVersionedKeyValueStore<,>);
     }
 
-    private static void Check(StreamsApplication application, string store, Type type, QueryScope scope)
+    private static void ValidateQuery(StreamsApplication application, string store, Type type, QueryScope scope)
     {
         var setup = application.Setup;
-        application.CheckStore(store);
+        application.CheckStoreExists(store);
         if (IsWritableStore(type))
         {
             throw new ArgumentException($"A query only reads. Ask the state store '{store}' as an IReadOnlyKeyValueStore or as IReadOnlyVersions.");
@@ -166,7 +166,7 @@ public static class PartitionQueries
             .FirstOrDefault(subtopology => subtopology.Stores.Contains(store) && !setup.Topology.Stores[store].IsGlobal)
             ?? throw new StreamsException($"The state store '{store}' is global or unused, so it has no partitions. Ask it with KeyValueStore.");
         var topics = scope.Bound.Keys.Select(partition => partition.Topic).ToList();
-        if (topics.Except(setup.TopicsOf(subtopology, topics)).FirstOrDefault() is { } unreadTopic)
+        if (topics.Except(setup.GetSourceTopics(subtopology, topics)).FirstOrDefault() is { } unreadTopic)
         {
             throw new ArgumentException(
                 $"The bound names the topic {unreadTopic}, which the tasks of the state store '{store}' do not read. "

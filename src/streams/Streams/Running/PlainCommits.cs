@@ -21,7 +21,7 @@ internal sealed partial class PlainCommits(
     private readonly ProducerOutput _output = output;
 
     /// <summary>The subtopologies that write to a <see cref="TimedTopic"/>.</summary>
-    private readonly HashSet<int> _awaited = [.. setup.Subtopologies
+    private readonly HashSet<int> _timedTopicWriters = [.. setup.Subtopologies
         .Where(subtopology => setup.TimedTopics.Any(topic => topic.Sink is { } sink && subtopology.Nodes.Contains(sink)))
         .Select(subtopology => subtopology.Id)];
     private long _reportedAt = setup.Options.Time.GetTimestamp();
@@ -41,22 +41,22 @@ internal sealed partial class PlainCommits(
             }
         }
 
-        if (_awaited.Count == 0 || _setup.Options.Time.GetElapsedTime(_reportedAt) < ReportInterval)
+        if (_timedTopicWriters.Count == 0 || _setup.Options.Time.GetElapsedTime(_reportedAt) < ReportInterval)
         {
             return Task.CompletedTask;
         }
 
-        return CommitAwaitedTasksAsync(all);
+        return CommitTimedTopicWritersAsync(all);
     }
 
-    public override ValueTask EnsureAsync() => membership.EnsureAsync();
+    public override ValueTask EnsureAsync() => membership.EnsureMembershipAsync();
 
     protected override Task CommitNowAsync(IReadOnlyCollection<RunningTask> all, IReadOnlyCollection<RunningTask>? ending) =>
         CommitTasksAsync(ending ?? all, areEnding: ending is not null);
 
-    private async Task CommitAwaitedTasksAsync(IReadOnlyCollection<RunningTask> all)
+    private async Task CommitTimedTopicWritersAsync(IReadOnlyCollection<RunningTask> all)
     {
-        var tasks = all.Where(running => _awaited.Contains(running.Task.Id.Subtopology) && running.Uncommitted().Any()).ToList();
+        var tasks = all.Where(running => _timedTopicWriters.Contains(running.Task.Id.Subtopology) && running.GetUncommittedOffsets().Any()).ToList();
         if (tasks.Count > 0)
         {
             await CommitTasksAsync(tasks, areEnding: false);
@@ -70,14 +70,14 @@ internal sealed partial class PlainCommits(
         var openTasks = tasks.Where(running => running.IsAnnounced).ToList();
         if (areEnding)
         {
-            await EndCallsAsync(openTasks, CallTimeout);
+            await TryFinishCallsAsync(openTasks, CallTimeout);
         }
 
         openTasks.ForEach(running => running.AwaitsCalls = false);
         // Write even if no offset has changed: scheduled actions also produce output, and a task that moves restores its state from the changelog.
         await WriteAsync(openTasks);
         await producer.FlushAsync(CancellationToken.None);
-        var positions = tasks.Where(running => !running.AwaitsCalls).SelectMany(running => running.Uncommitted()).ToDictionary();
+        var positions = tasks.Where(running => !running.AwaitsCalls).SelectMany(running => running.GetUncommittedOffsets()).ToDictionary();
         if (positions.Count == 0)
         {
             return;
@@ -96,7 +96,7 @@ internal sealed partial class PlainCommits(
             return;
         }
 
-        Committed([.. tasks.Where(running => !running.AwaitsCalls)], positions);
+        OnCommitted([.. tasks.Where(running => !running.AwaitsCalls)], positions);
     }
 
     /// <summary>Writes the tasks' held-back updates first, and then the changes of their stores.</summary>
@@ -118,7 +118,7 @@ internal sealed partial class PlainCommits(
         await producer.FlushAsync(CancellationToken.None);
         if (tasks.Exists(running => running.Task.HasChanges))
         {
-            await membership.EnsureAsync();
+            await membership.EnsureMembershipAsync();
         }
 
         tasks.ForEach(running => running.Task.WriteStores());

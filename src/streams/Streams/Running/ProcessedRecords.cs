@@ -8,19 +8,19 @@ namespace Milena.Streams;
 /// <remarks>It deletes processed records of repartition topics, and changelog records of expired windows.</remarks>
 internal sealed partial class ProcessedRecords(ApplicationSetup setup)
 {
-    private readonly HashSet<string> _topics = [.. setup.Topology.InternalTopics.Keys.Select(setup.Names.Of)];
-    private readonly Dictionary<TopicPartition, long?> _processed = [];
-    private readonly Dictionary<TopicPartition, OffsetSpec> _firstKept = [];
-    private Task _deleting = Task.CompletedTask;
-    private long _deletedAt = setup.Options.Time.GetTimestamp();
+    private readonly HashSet<string> _repartitionTopics = [.. setup.Topology.InternalTopics.Keys.Select(setup.Names.ResolveTopic)];
+    private readonly Dictionary<TopicPartition, long?> _processedOffsets = [];
+    private readonly Dictionary<TopicPartition, OffsetSpec> _firstNeededChangelogTimes = [];
+    private Task _purge = Task.CompletedTask;
+    private long _purgedAt = setup.Options.Time.GetTimestamp();
 
     /// <summary>Deletes the records below these offsets in the background, at most once per purge interval.</summary>
     /// <param name="tasks">They have committed just now, and processed nothing since.</param>
-    public void Delete(IEnumerable<RunningTask> tasks, IReadOnlyDictionary<TopicPartition, CommittedOffset> committed)
+    public void PurgeIfDue(IEnumerable<RunningTask> tasks, IReadOnlyDictionary<TopicPartition, CommittedOffset> committed)
     {
-        foreach (var (partition, position) in committed.Where(pair => _topics.Contains(pair.Key.Topic)))
+        foreach (var (partition, position) in committed.Where(pair => _repartitionTopics.Contains(pair.Key.Topic)))
         {
-            _processed[partition] = position.Offset;
+            _processedOffsets[partition] = position.Offset;
         }
 
         foreach (var task in tasks.Where(running => running.IsAnnounced).Select(running => running.Task))
@@ -29,28 +29,28 @@ internal sealed partial class ProcessedRecords(ApplicationSetup setup)
             {
                 if (store is ExpiringStore { FirstLoggedMs: > 0 and var firstMs } && setup.Topology.Stores[name].IsPurged)
                 {
-                    var changelog = new TopicPartition(setup.Names.ChangelogOf(name), task.Id.Partition);
-                    _firstKept[changelog] = OffsetSpec.At(DateTimeOffset.FromUnixTimeMilliseconds(firstMs));
+                    var changelog = new TopicPartition(setup.Names.GetChangelogTopic(name), task.Id.Partition);
+                    _firstNeededChangelogTimes[changelog] = OffsetSpec.At(DateTimeOffset.FromUnixTimeMilliseconds(firstMs));
                 }
             }
         }
 
-        var hasRecordsToDelete = _processed.Count > 0 || _firstKept.Count > 0;
-        if (!hasRecordsToDelete || !_deleting.IsCompleted)
+        var hasRecordsToDelete = _processedOffsets.Count > 0 || _firstNeededChangelogTimes.Count > 0;
+        if (!hasRecordsToDelete || !_purge.IsCompleted)
         {
             return;
         }
 
-        if (setup.Options.Time.GetElapsedTime(_deletedAt) >= setup.Options.PurgeInterval)
+        if (setup.Options.Time.GetElapsedTime(_purgedAt) >= setup.Options.PurgeInterval)
         {
-            _deletedAt = setup.Options.Time.GetTimestamp();
-            _deleting = DeleteAsync(_processed.ToDictionary(), _firstKept.ToDictionary());
-            _firstKept.Clear();
-            _processed.Clear();
+            _purgedAt = setup.Options.Time.GetTimestamp();
+            _purge = PurgeAsync(_processedOffsets.ToDictionary(), _firstNeededChangelogTimes.ToDictionary());
+            _firstNeededChangelogTimes.Clear();
+            _processedOffsets.Clear();
         }
     }
 
-    private async Task DeleteAsync(Dictionary<TopicPartition, long?> deleteBefore, Dictionary<TopicPartition, OffsetSpec> firstNeededTimes)
+    private async Task PurgeAsync(Dictionary<TopicPartition, long?> deleteBefore, Dictionary<TopicPartition, OffsetSpec> firstNeededTimes)
     {
         try
         {

@@ -13,32 +13,32 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
     : IOutput
 {
     /// <summary>Each record that waits for space holds its bytes outside of the producer's buffer.</summary>
-    private const int MaxEnteringInService = 8;
+    private const int MaxPendingSendsInService = 8;
 
     /// <summary>Higher, because an application blocks a thread of the pool at this limit.</summary>
-    private const int MaxEntering = 256;
+    private const int MaxPendingSends = 256;
 
-    private static readonly ISerde<byte[]> Bytes = Serdes.For<byte[]>();
-    private static readonly ISerde<ReadOnlyMemory<byte>> Memory = Serdes.For<ReadOnlyMemory<byte>>();
+    private static readonly ISerde<byte[]> BytesSerde = Serdes.For<byte[]>();
+    private static readonly ISerde<ReadOnlyMemory<byte>> MemorySerde = Serdes.For<ReadOnlyMemory<byte>>();
 
-    private readonly ConcurrentDictionary<string, int> _partitions = new();
+    private readonly ConcurrentDictionary<string, int> _partitionCounts = new();
 
     /// <summary>Newer partition counts, of topics for which a partitioner has chosen a partition beyond <see cref="PartitionsOf"/>.</summary>
-    private readonly Dictionary<string, int> _recounted = [];
-    private readonly List<Task> _entering = [];
+    private readonly Dictionary<string, int> _refreshedPartitionCounts = [];
+    private readonly List<Task> _pendingSends = [];
     private long _sentToSink;
 
-    /// <summary>Whether <see cref="_entering"/> is known to hold an error. No commit can pass it, so later records are dropped.</summary>
+    /// <summary>Whether <see cref="_pendingSends"/> is known to hold an error. No commit can pass it, so later records are dropped.</summary>
     private bool _hasFailed;
 
     /// <summary>Whether anything was written since <see cref="Clear"/>.</summary>
     public bool HasWritten { get; private set; }
 
     /// <summary>Whether records wait for space in the producer. Until then, nothing more should be written.</summary>
-    public bool IsFull => _entering.Count > 0;
+    public bool IsFull => _pendingSends.Count > 0;
 
     /// <summary>Asks the cluster once for each topic, and waits for the result.</summary>
-    public int PartitionsOf(string topic) => _partitions.GetOrAdd(topic, static (name, output) => output.CountPartitions(name), this);
+    public int PartitionsOf(string topic) => _partitionCounts.GetOrAdd(topic, static (name, output) => output.CountPartitions(name), this);
 
     public void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values)
     {
@@ -53,26 +53,26 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
         {
             if (partition is { } chosen && chosen >= PartitionsOf(topic))
             {
-                ThrowIfMissing(topic, chosen);
+                ThrowIfPartitionMissing(topic, chosen);
             }
 
             var send = (record.HasKey, record.HasValue) switch
             {
                 (true, true) => producer.PostAsync(topic, record.Key, record.Value, keys, values, headers, partition, timestamp),
-                (true, false) => producer.PostAsync(topic, record.Key, null, keys, Bytes, headers, partition, timestamp),
-                (false, true) => producer.PostAsync(topic, null, record.Value, Bytes, values, headers, partition, timestamp),
-                _ => producer.PostAsync(topic, null, null, Bytes, Bytes, headers, partition, timestamp),
+                (true, false) => producer.PostAsync(topic, record.Key, null, keys, BytesSerde, headers, partition, timestamp),
+                (false, true) => producer.PostAsync(topic, null, record.Value, BytesSerde, values, headers, partition, timestamp),
+                _ => producer.PostAsync(topic, null, null, BytesSerde, BytesSerde, headers, partition, timestamp),
             };
-            Track(send);
+            TrackSend(send);
             produced.Add();
             if (traffic is not null && topic == traffic.Sink)
             {
                 _sentToSink++;
             }
         }
-        catch (ClientException e) when (IsOfTransaction(e))
+        catch (ClientException e) when (IsTransactionError(e))
         {
-            _entering.Add(Task.FromException(e));
+            _pendingSends.Add(Task.FromException(e));
             _hasFailed = true;
         }
     }
@@ -92,16 +92,16 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
         {
             if (value is { } bytes)
             {
-                Track(producer.PostAsync(topic, key, bytes, Memory, Memory, optionalHeaders, partition, timestamp));
+                TrackSend(producer.PostAsync(topic, key, bytes, MemorySerde, MemorySerde, optionalHeaders, partition, timestamp));
             }
             else
             {
-                Track(producer.PostAsync(topic, key, null, Memory, Bytes, optionalHeaders, partition, timestamp));
+                TrackSend(producer.PostAsync(topic, key, null, MemorySerde, BytesSerde, optionalHeaders, partition, timestamp));
             }
         }
-        catch (ClientException e) when (IsOfTransaction(e))
+        catch (ClientException e) when (IsTransactionError(e))
         {
-            _entering.Add(Task.FromException(e));
+            _pendingSends.Add(Task.FromException(e));
             _hasFailed = true;
         }
     }
@@ -119,14 +119,14 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
     /// <summary>Waits until there is space.</summary>
     public async Task WaitForCapacityAsync()
     {
-        await Task.WhenAll(_entering);
-        _entering.Clear();
+        await Task.WhenAll(_pendingSends);
+        _pendingSends.Clear();
     }
 
     /// <summary>Call it when all output so far was committed or aborted.</summary>
     public void Clear()
     {
-        _entering.Clear();
+        _pendingSends.Clear();
         _hasFailed = false;
         HasWritten = false;
     }
@@ -134,26 +134,26 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
     /// <summary>
     /// Whether the error belongs to the transaction and not to the record. It is then thrown later, when the thread waits for space.
     /// </summary>
-    private bool IsOfTransaction(ClientException error) => isTransactional && error.Code != ErrorCode.MessageTooLarge;
+    private bool IsTransactionError(ClientException error) => isTransactional && error.Code != ErrorCode.MessageTooLarge;
 
     private int CountPartitions(string topic) => client.Admin.DescribeTopicAsync(topic).GetAwaiter().GetResult().Partitions.Count;
 
     /// <summary>The producer would wait for a missing partition and fail later, too late for the handler that may skip the record.</summary>
-    private void ThrowIfMissing(string topic, int partition)
+    private void ThrowIfPartitionMissing(string topic, int partition)
     {
-        if (partition >= _recounted.GetValueOrDefault(topic))
+        if (partition >= _refreshedPartitionCounts.GetValueOrDefault(topic))
         {
-            _recounted[topic] = CountPartitions(topic);
+            _refreshedPartitionCounts[topic] = CountPartitions(topic);
         }
 
-        if (partition >= _recounted[topic])
+        if (partition >= _refreshedPartitionCounts[topic])
         {
             throw new ClientException(
-                ErrorCode.UnknownTopicOrPartition, $"The topic '{topic}' has {_recounted[topic]} partitions, and none with the number {partition}.");
+                ErrorCode.UnknownTopicOrPartition, $"The topic '{topic}' has {_refreshedPartitionCounts[topic]} partitions, and none with the number {partition}.");
         }
     }
 
-    private void Track(ValueTask send)
+    private void TrackSend(ValueTask send)
     {
         HasWritten = true;
         if (send.IsCompletedSuccessfully)
@@ -162,9 +162,9 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
         }
         else
         {
-            _entering.Add(send.AsTask());
-            var maxPendingSends = ServiceThreads.IsCurrent ? MaxEnteringInService : MaxEntering;
-            if (_entering.Count >= maxPendingSends)
+            _pendingSends.Add(send.AsTask());
+            var maxPendingSends = ServiceThreads.IsCurrent ? MaxPendingSendsInService : MaxPendingSends;
+            if (_pendingSends.Count >= maxPendingSends)
             {
                 BlockForCapacity();
             }
@@ -175,12 +175,12 @@ internal sealed class ProducerOutput(MilenaClient client, Producer producer, boo
     /// <remarks>Also, each record queues behind a waiting one. Without this pause, a whole flush would take the producer's slow path.</remarks>
     private void BlockForCapacity()
     {
-        var allSends = Task.WhenAll(_entering);
+        var allSends = Task.WhenAll(_pendingSends);
         allSends.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing).GetAwaiter().GetResult();
         _hasFailed = !allSends.IsCompletedSuccessfully;
         if (!_hasFailed)
         {
-            _entering.Clear();
+            _pendingSends.Clear();
         }
     }
 }

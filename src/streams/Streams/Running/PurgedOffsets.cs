@@ -18,7 +18,7 @@ internal static class PurgedOffsets
         var requests = new Dictionary<TopicPartition, ReadReplicaRequest>();
         var found = await client.Admin.Calls.ForEachAsync<TopicPartition, long>(
             "find the purged offset of", partitions, RouteToLeadersAsync, SendAsync, cancellation);
-        if (found.Errors.Values.FirstOrDefault(error => !IsUnknown(error.Code)) is { } failure)
+        if (found.Errors.Values.FirstOrDefault(error => !IsOffsetUnavailable(error.Code)) is { } failure)
         {
             throw failure;
         }
@@ -31,10 +31,10 @@ internal static class PurgedOffsets
             var leaders = new Dictionary<TopicPartition, int>();
             foreach (var partition in pending.Open)
             {
-                var topic = await client.Cluster.TopicUnlessDeletedAsync(partition.Topic, token);
+                var topic = await client.Cluster.GetTopicUnlessDeletedAsync(partition.Topic, token);
                 if (topic?.Find(partition.Partition) is not { } view)
                 {
-                    pending.GiveUp([partition], ErrorCode.UnknownTopicOrPartition, "The partition is deleted.");
+                    pending.FailPending([partition], ErrorCode.UnknownTopicOrPartition, "The partition is deleted.");
                 }
                 else if (view.Leader < 0)
                 {
@@ -69,6 +69,6 @@ internal static class PurgedOffsets
         }
     }
 
-    private static bool IsUnknown(ErrorCode code) =>
+    private static bool IsOffsetUnavailable(ErrorCode code) =>
         code is ErrorCode.UnsupportedVersion or ErrorCode.ClusterAuthorizationFailed or ErrorCode.UnknownTopicOrPartition;
 }

@@ -35,21 +35,21 @@ public static class StoreAnswers
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static async Task<StoreAnswer<TValue>> GetAsync<TKey, TValue>(
         this StreamsApplication application, string store, TKey key, CancellationToken cancellation = default) =>
-        Convert(await application.LookupAsync<TKey, TValue>(store, key, cancellation));
+        ToStoreAnswer(await application.LookupAsync<TKey, TValue>(store, key, cancellation));
 
     /// <inheritdoc cref="StoreLookups.LookupWindowsAsync"/>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static async Task<StoreAnswer<IReadOnlyList<KeyValuePair<DateTimeOffset, TValue>>>> GetWindowsAsync<TKey, TValue>(
         this StreamsApplication application, string store, TKey key, DateTimeOffset from, DateTimeOffset to,
         CancellationToken cancellation = default) =>
-        Convert(await application.LookupWindowsAsync<TKey, TValue>(store, key, from, to, cancellation));
+        ToStoreAnswer(await application.LookupWindowsAsync<TKey, TValue>(store, key, from, to, cancellation));
 
     /// <inheritdoc cref="StoreLookups.LookupSessionsAsync"/>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static async Task<StoreAnswer<IReadOnlyList<KeyValuePair<Window, TValue>>>> GetSessionsAsync<TKey, TValue>(
         this StreamsApplication application, string store, TKey key, DateTimeOffset from, DateTimeOffset to,
         CancellationToken cancellation = default) =>
-        Convert(await application.LookupSessionsAsync<TKey, TValue>(store, key, from, to, cancellation));
+        ToStoreAnswer(await application.LookupSessionsAsync<TKey, TValue>(store, key, from, to, cancellation));
 
-    private static StoreAnswer<T> Convert<T>(StoreResult<T> result) => new((AnswerKind)result.Kind, result.Value, result.Address, result.Reason);
+    private static StoreAnswer<T> ToStoreAnswer<T>(StoreResult<T> result) => new((AnswerKind)result.Kind, result.Value, result.Address, result.Reason);
 }

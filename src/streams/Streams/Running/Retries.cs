@@ -8,10 +8,10 @@ namespace Milena.Streams;
 /// <param name="WasRejected">Whether the cluster has rejected a result. The record that is at fault may then be any one up to the offset.</param>
 internal readonly record struct FailedAttempt(long Offset, bool WasRejected)
 {
-    private const int Stride = 256;
+    private const int RecordsPerCommit = 256;
 
     /// <summary>Whether to commit after a record, so that the next attempt begins nearer to the one whose result is rejected.</summary>
-    public bool CommitsAfter(long offset)
+    public bool ShouldCommitAfter(long offset)
     {
         if (!WasRejected)
         {
@@ -19,7 +19,7 @@ internal readonly record struct FailedAttempt(long Offset, bool WasRejected)
         }
 
         var distance = Offset - offset;
-        return distance < Stride || distance % Stride == 0;
+        return distance < RecordsPerCommit || distance % RecordsPerCommit == 0;
     }
 }
 
@@ -52,5 +52,5 @@ internal sealed class Retries
     }
 
     /// <returns>Null if no attempt has failed with the partition.</returns>
-    public FailedAttempt? LastOf(TopicPartition partition) => _attempts.TryGetValue(partition, out var attempt) ? attempt : null;
+    public FailedAttempt? FindLastFailure(TopicPartition partition) => _attempts.TryGetValue(partition, out var attempt) ? attempt : null;
 }

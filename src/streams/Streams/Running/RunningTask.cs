@@ -10,11 +10,11 @@ internal sealed class RunningTask
     private readonly Dictionary<TopicPartition, CommittedOffset> _committed = [];
 
     /// <summary>The offsets that the group had committed when the task came here.</summary>
-    private readonly Dictionary<TopicPartition, long> _begun = [];
+    private readonly Dictionary<TopicPartition, long> _startOffsets = [];
     private readonly CancellationTokenSource _closing;
     private readonly Task _restoring;
     private readonly Action _restoreEnded;
-    private Task? _comparing;
+    private Task? _tombstoneSearch;
     private bool _isOpen;
 
     /// <param name="restoreEnded">Called on any thread when the restore has succeeded or failed.</param>
@@ -53,7 +53,7 @@ internal sealed class RunningTask
     public bool IsRestored => _restoring.IsCompletedSuccessfully;
 
     /// <exception cref="ClientException">Its state cannot be fetched.</exception>
-    public async ValueTask<bool> IsOpenAsync()
+    public async ValueTask<bool> TryOpenAsync()
     {
         if (_isOpen || !_restoring.IsCompleted)
         {
@@ -63,13 +63,13 @@ internal sealed class RunningTask
         await _restoring;
         if (Tombstones is not null)
         {
-            _comparing ??= Compare(Tombstones);
-            if (!_comparing.IsCompleted)
+            _tombstoneSearch ??= StartTombstoneSearch(Tombstones);
+            if (!_tombstoneSearch.IsCompleted)
             {
                 return false;
             }
 
-            await _comparing;
+            await _tombstoneSearch;
             Tombstones.Repair();
         }
 
@@ -82,10 +82,10 @@ internal sealed class RunningTask
     /// The positions that have changed since the last commit. With a watermark, the metadata counts too, because windows can
     /// close without a new record.
     /// </summary>
-    public IEnumerable<KeyValuePair<TopicPartition, CommittedOffset>> Uncommitted() =>
+    public IEnumerable<KeyValuePair<TopicPartition, CommittedOffset>> GetUncommittedOffsets() =>
         _isOpen ? Task.Positions.Where(position => !IsCommitted(position.Key, position.Value)) : [];
 
-    public void Committed(IReadOnlyDictionary<TopicPartition, CommittedOffset> positions)
+    public void MarkCommitted(IReadOnlyDictionary<TopicPartition, CommittedOffset> positions)
     {
         foreach (var (partition, position) in positions.Where(position => Task.Partitions.Contains(position.Key)))
         {
@@ -93,12 +93,12 @@ internal sealed class RunningTask
         }
     }
 
-    public void BeginAt(TopicPartition partition, long committed) => _begun[partition] = committed;
+    public void BeginAt(TopicPartition partition, long committed) => _startOffsets[partition] = committed;
 
     /// <summary>For each partition, the offset up to which all records have reached all stores, inclusive. Call it between two records.</summary>
-    public Dictionary<TopicPartition, long> Reached()
+    public Dictionary<TopicPartition, long> GetAppliedOffsets()
     {
-        var reached = _begun.ToDictionary();
+        var reached = _startOffsets.ToDictionary();
         // Updates that tables hold back reach later stores only at a commit.
         var positions = Task.Context.HoldsUpdates ? _committed : Task.Positions;
         foreach (var (partition, position) in positions)
@@ -111,15 +111,15 @@ internal sealed class RunningTask
 
     /// <summary>Removes partitions that were revoked from this instance.</summary>
     /// <returns>The given partitions that belonged to this task.</returns>
-    public IReadOnlyList<TopicPartition> Leave(IEnumerable<TopicPartition> partitions)
+    public IReadOnlyList<TopicPartition> RemovePartitions(IEnumerable<TopicPartition> partitions)
     {
         var removed = partitions.Where(Task.Partitions.Contains).ToList();
         foreach (var partition in removed)
         {
-            Task.Leave(partition);
+            Task.RemovePartition(partition);
             Paused.Remove(partition);
             _committed.Remove(partition);
-            _begun.Remove(partition);
+            _startOffsets.Remove(partition);
         }
 
         return removed;
@@ -129,15 +129,15 @@ internal sealed class RunningTask
     public async Task CloseAsync(Action keep)
     {
         await _closing.CancelAsync();
-        await (_comparing ?? _restoring).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await (_tombstoneSearch ?? _restoring).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Task.Close(keep);
         _closing.Dispose();
     }
 
     /// <summary>Runs in the background, like the restore: reading a whole partition may outlast a transaction.</summary>
-    private Task Compare(MissedTombstones tombstones)
+    private Task StartTombstoneSearch(MissedTombstones tombstones)
     {
-        var committed = Task.Partitions.ToDictionary(partition => partition, partition => _begun.GetValueOrDefault(partition));
+        var committed = Task.Partitions.ToDictionary(partition => partition, partition => _startOffsets.GetValueOrDefault(partition));
         var search = ServiceThreads.Inherited.Run(() => tombstones.FindAsync(committed, _closing.Token), CancellationToken.None);
         search.ConfigureAwait(false).GetAwaiter().OnCompleted(_restoreEnded);
         return search;
@@ -150,6 +150,6 @@ internal sealed class RunningTask
             return false;
         }
 
-        return Task.QueueOf(partition).Watermark is null || lastCommit.Metadata == position.Metadata;
+        return Task.GetQueue(partition).Watermark is null || lastCommit.Metadata == position.Metadata;
     }
 }

@@ -17,8 +17,8 @@ internal sealed class SingleInstanceOutput(bool keepsChangelogs = false) : IOutp
 
     public void Send<TKey, TValue>(string topic, int? partition, in Record<TKey, TValue> record, ISerde<TKey> keys, ISerde<TValue> values)
     {
-        var key = BytesOf(record.MaybeKey, keys, topic, isKey: true);
-        var value = BytesOf(record.MaybeValue, values, topic, isKey: false);
+        var key = Serialize(record.MaybeKey, keys, topic, isKey: true);
+        var value = Serialize(record.MaybeValue, values, topic, isKey: false);
         Written.Enqueue(new WrittenRecord(topic, partition, key, value, record.TimestampMs, record.Headers));
     }
 
@@ -32,7 +32,7 @@ internal sealed class SingleInstanceOutput(bool keepsChangelogs = false) : IOutp
         }
     }
 
-    private static byte[]? BytesOf<T>(Maybe<T> value, ISerde<T> serde, string topic, bool isKey)
+    private static byte[]? Serialize<T>(Maybe<T> value, ISerde<T> serde, string topic, bool isKey)
     {
         if (!value.Has)
         {

@@ -15,7 +15,7 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
     private static readonly TimeSpan MaxWait = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The number of records that went to the internal topics. It serves as their offset.</summary>
-    private long _written;
+    private long _nextInternalOffset;
 
     /// <summary>Null until the run has begun.</summary>
     public TaskContext? Context { get; private set; }
@@ -23,7 +23,7 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
     /// <summary>Finds the start offsets. Leaves no resources open.</summary>
     /// <param name="getOffsetReset">Earliest or latest, for each topic.</param>
     /// <exception cref="StreamsException">A topic is missing.</exception>
-    public async Task<IReadOnlyDictionary<TopicPartition, long>> FindBeginAsync(Func<string, OffsetReset> getOffsetReset, CancellationToken cancellation)
+    public async Task<IReadOnlyDictionary<TopicPartition, long>> FindStartOffsetsAsync(Func<string, OffsetReset> getOffsetReset, CancellationToken cancellation)
     {
         var topics = topology.Nodes.OfType<SourceDefinition>().SelectMany(source => source.Topics)
             .Where(topic => !topology.InternalTopics.ContainsKey(topic)).Distinct().ToList();
@@ -70,15 +70,15 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
         var errors = new ErrorHandling(options.OnUnreadable, options.OnUnprocessed, _ => { });
         var context = CreateContext(output);
         Context = context;
-        var task = new StreamTask(topology, Subtopology.Of(topology).SelectMany(subtopology => subtopology.Nodes), context, errors);
+        var task = new StreamTask(topology, Subtopology.SplitTopology(topology).SelectMany(subtopology => subtopology.Nodes), context, errors);
         await using var consumer = client.CreateConsumer<byte[], byte[]>(null, options.Consumer);
         var endOffsets = await consumer.EndOffsetsAsync(startOffsets.Keys, cancellation);
         var lagging = endOffsets.Where(end => end.Value > startOffsets[end.Key]).ToDictionary();
         consumer.Assign(startOffsets);
         foreach (var (partition, offset) in startOffsets)
         {
-            task.Read(partition);
-            task.QueueOf(partition).BeginAt(offset);
+            task.AddPartition(partition);
+            task.GetQueue(partition).BeginAt(offset);
         }
 
         var queueReservation = context.Memory.CreateSize();
@@ -93,9 +93,9 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
             while (true)
             {
                 // Wait for an empty partition until its existing records are read, because they may be earlier than those of the other partitions.
-                while (!MustWait(task, lagging))
+                while (!HasEmptyLaggingPartition(task, lagging))
                 {
-                    var hasProgressed = Step(task, output, startOffsets);
+                    var hasProgressed = ProcessAndPunctuate(task, output, startOffsets);
                     if (!hasProgressed && results.Count == 0 && output.Written.Count == 0)
                     {
                         break;
@@ -108,7 +108,7 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
 
                     while (output.Written.TryDequeue(out var record))
                     {
-                        Deliver(task, record);
+                        DeliverInternalRecord(task, record);
                     }
 
                     while (results.TryDequeue(out var result))
@@ -137,13 +137,13 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
                 foreach (var record in records)
                 {
                     readRecords++;
-                    readBytes += StoreSize.Of(record.Key, record.Value ?? []);
+                    readBytes += StoreSize.EstimateEntryBytes(record.Key, record.Value ?? []);
                     task.Add(record);
                 }
 
                 // Records pile up while they wait for the earlier records of another partition.
                 var averageRecordBytes = readBytes / Math.Max(1, readRecords);
-                queueReservation?.Set(CountQueued(task) * averageRecordBytes);
+                queueReservation?.Set(CountQueuedRecords(task) * averageRecordBytes);
 
                 foreach (var (partition, _) in lagging.Where(pair => consumer.Position(pair.Key) >= pair.Value).ToList())
                 {
@@ -162,7 +162,7 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
     private TaskContext CreateContext(SingleInstanceOutput output)
     {
         var dropped = new DroppedRecords(options.Logs.CreateLogger("Milena.Streams"), options.OnDropped);
-        var upstreamTopics = TimedTopic.Of(topology, options.Upstream?.Topics.Keys).Where(topic => topic.Sink is null);
+        var upstreamTopics = TimedTopic.FindAll(topology, options.Upstream?.Topics.Keys).Where(topic => topic.Sink is null);
         var globalStores = new Dictionary<string, IStateStore>();
         return new TaskContext(application, new TaskId(0, 0), output, options.Time, globalStores, dropped)
         {
@@ -173,13 +173,13 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
 
     /// <summary>Processes a record, and does what is due. A watermark must not overtake the records on their way through an internal topic.</summary>
     /// <returns>Whether a record was processed or a scheduled action called.</returns>
-    private static bool Step(StreamTask task, SingleInstanceOutput output, IReadOnlyDictionary<TopicPartition, long> external)
+    private static bool ProcessAndPunctuate(StreamTask task, SingleInstanceOutput output, IReadOnlyDictionary<TopicPartition, long> external)
     {
         var hasProcessed = task.Process();
         if (task.Context.Watermarks.All.Count > 0)
         {
             var hasInternalRecords = output.Written.Count > 0
-                || task.Partitions.Any(partition => task.QueueOf(partition).Count > 0 && !external.ContainsKey(partition));
+                || task.Partitions.Any(partition => task.GetQueue(partition).Count > 0 && !external.ContainsKey(partition));
             if (hasInternalRecords)
             {
                 return hasProcessed;
@@ -191,7 +191,7 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
     }
 
     /// <param name="lagging">The partitions that have more records than were read.</param>
-    private static bool MustWait(StreamTask task, Dictionary<TopicPartition, long> lagging)
+    private static bool HasEmptyLaggingPartition(StreamTask task, Dictionary<TopicPartition, long> lagging)
     {
         if (lagging.Count > 0)
         {
@@ -207,7 +207,7 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
         return false;
     }
 
-    private static long CountQueued(StreamTask task)
+    private static long CountQueuedRecords(StreamTask task)
     {
         var count = 0L;
         foreach (var queue in task.Queues)
@@ -218,11 +218,11 @@ internal sealed class SingleInstanceRun(Topology topology, MilenaClient client, 
         return count;
     }
 
-    private void Deliver(StreamTask task, WrittenRecord record)
+    private void DeliverInternalRecord(StreamTask task, WrittenRecord record)
     {
         var partition = new TopicPartition(record.Topic, 0);
-        task.Read(partition);
-        var offset = _written++;
+        task.AddPartition(partition);
+        var offset = _nextInternalOffset++;
         var timestamp = DateTimeOffset.FromUnixTimeMilliseconds(record.TimestampMs);
         task.Add(new ConsumedRecord<byte[], byte[]>(record.Topic, 0, offset, timestamp, record.Key, record.Value, record.Headers));
     }

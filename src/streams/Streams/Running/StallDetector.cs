@@ -11,7 +11,7 @@ namespace Milena.Streams;
 /// <param name="options">Those of the application, for its clock and for where it begins without a committed offset.</param>
 internal sealed class StallDetector(MilenaClient client, Topology topology, string applicationId, StreamsOptions options)
 {
-    private static readonly ConsumerOptions Probing = new()
+    private static readonly ConsumerOptions ProbeOptions = new()
     {
         ReadCommitted = true,
         OffsetReset = OffsetReset.Earliest,
@@ -45,7 +45,7 @@ internal sealed class StallDetector(MilenaClient client, Topology topology, stri
         {
             var state = new TaskState(inputs.Sum(input => input.Position), WaitingSince: null);
             if (_tasks.TryGetValue(inputs.Key, out var previous) && previous.Position == state.Position
-                && await HasRecordsAsync(inputs, cancellation))
+                && await HasUnreadRecordsAsync(inputs, cancellation))
             {
                 state = state with { WaitingSince = previous.WaitingSince ?? now };
             }
@@ -60,7 +60,7 @@ internal sealed class StallDetector(MilenaClient client, Topology topology, stri
 
     private async Task<List<Input>> ListInputsAsync(CancellationToken cancellation)
     {
-        var tasks = await FindTasksAsync(cancellation);
+        var tasks = await MapPartitionsToTasksAsync(cancellation);
         var latest = tasks.Keys.ToDictionary(partition => partition, _ => OffsetSpec.Latest);
         var ends = await client.Admin.ListOffsetsAsync(latest, readCommitted: true, cancellation: cancellation);
         var committed = await client.Admin.ListGroupOffsetsAsync(applicationId, cancellation);
@@ -85,13 +85,13 @@ internal sealed class StallDetector(MilenaClient client, Topology topology, stri
     }
 
     /// <summary>Leaves out partitions without a leader, for which a request would wait until its timeout.</summary>
-    private async Task<Dictionary<TopicPartition, TaskId>> FindTasksAsync(CancellationToken cancellation)
+    private async Task<Dictionary<TopicPartition, TaskId>> MapPartitionsToTasksAsync(CancellationToken cancellation)
     {
-        var names = topology.NamesFor(applicationId);
+        var names = topology.CreateTopicNames(applicationId);
         var tasks = new Dictionary<TopicPartition, TaskId>();
-        foreach (var subtopology in Subtopology.Of(topology))
+        foreach (var subtopology in Subtopology.SplitTopology(topology))
         {
-            var sources = subtopology.Sources.SelectMany(source => source.Topics).Select(names.Of).Distinct();
+            var sources = subtopology.Sources.SelectMany(source => source.Topics).Select(names.ResolveTopic).Distinct();
             var topics = await client.Admin.DescribeTopicsAsync(sources, cancellation: cancellation);
             foreach (var topic in topics.Values.Values)
             {
@@ -106,7 +106,7 @@ internal sealed class StallDetector(MilenaClient client, Topology topology, stri
     }
 
     /// <summary>Reads the uncommitted ranges, because offsets alone do not tell records from transaction markers.</summary>
-    private async Task<bool> HasRecordsAsync(IEnumerable<Input> inputs, CancellationToken cancellation)
+    private async Task<bool> HasUnreadRecordsAsync(IEnumerable<Input> inputs, CancellationToken cancellation)
     {
         foreach (var input in inputs)
         {
@@ -116,7 +116,7 @@ internal sealed class StallDetector(MilenaClient client, Topology topology, stri
                 continue;
             }
 
-            await using var consumer = client.CreateConsumer<byte[], byte[]>(options: Probing);
+            await using var consumer = client.CreateConsumer<byte[], byte[]>(options: ProbeOptions);
             var starts = await client.Admin.ListOffsetsAsync(
                 new Dictionary<TopicPartition, OffsetSpec> { [input.Partition] = OffsetSpec.Earliest }, cancellation: cancellation);
             var position = Math.Max(input.Position, starts[input.Partition].Offset ?? 0);

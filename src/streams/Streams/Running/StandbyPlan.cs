@@ -6,17 +6,17 @@ namespace Milena.Streams;
 internal static class StandbyPlan
 {
     /// <returns>The tasks that each instance is to copy.</returns>
-    public static Dictionary<string, List<TaskId>> Of(ApplicationSetup setup, IEnumerable<MemberDescription> members)
+    public static Dictionary<string, List<TaskId>> Compute(ApplicationSetup setup, IEnumerable<MemberDescription> members)
     {
         var threadsByInstance = members
-            .Select(member => (member.Partitions, Info: TaskAssignor.InfoOf(member.UserData)))
+            .Select(member => (member.Partitions, Info: TaskAssignor.ReadSubscriptionInfo(member.UserData)))
             .Where(thread => thread.Info is not null)
             .GroupBy(thread => thread.Info!.Instance);
         var instances = new Dictionary<string, (IReadOnlySet<TaskId> Runs, IReadOnlySet<TaskId> Copies)>();
         var tags = new Dictionary<string, IReadOnlyCollection<string>>();
         foreach (var threads in threadsByInstance)
         {
-            var activeTasks = threads.SelectMany(thread => thread.Partitions).Select(setup.TaskOf).Where(IsStateful).ToHashSet();
+            var activeTasks = threads.SelectMany(thread => thread.Partitions).Select(setup.GetTaskId).Where(IsStateful).ToHashSet();
             var standbyTasks = threads.SelectMany(thread => thread.Info!.Copies).ToHashSet();
             instances.Add(threads.Key, (activeTasks, standbyTasks));
             tags.Add(threads.Key, threads.First().Info!.Tags);

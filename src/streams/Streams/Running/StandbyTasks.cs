@@ -8,7 +8,7 @@ namespace Milena.Streams;
 /// <param name="rejoin">Triggers a rebalance.</param>
 internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory factory, Action rejoin) : IDisposable
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly SemaphoreSlim _mutex = new(1, 1);
     private readonly Dictionary<TaskId, ThreadTask> _copies = [];
@@ -18,7 +18,7 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
     /// Partitions of removed copies that the consumer still reads. They are unassigned first, because a new copy may need the same
     /// partition from its start.
     /// </summary>
-    private readonly HashSet<TopicPartition> _left = [];
+    private readonly HashSet<TopicPartition> _partitionsToUnassign = [];
     private volatile bool _mustPlan;
 
     /// <summary>Whether other members have more tasks than this instance, perhaps because it had no copies of them.</summary>
@@ -26,10 +26,10 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
 
     /// <summary>The tasks that have a copy here. The next field lists those that have caught up. Replaced, never changed.</summary>
     private volatile IReadOnlyCollection<TaskId> _tasks = [];
-    private volatile IReadOnlyCollection<TaskId> _ready = [];
+    private volatile IReadOnlyCollection<TaskId> _caughtUpTasks = [];
 
-    /// <summary>The value of <see cref="_ready"/> that was last sent to the group.</summary>
-    private volatile IReadOnlyCollection<TaskId> _reported = [];
+    /// <summary>The value of <see cref="_caughtUpTasks"/> that was last sent to the group.</summary>
+    private volatile IReadOnlyCollection<TaskId> _reportedTasks = [];
 
     /// <summary>The progress of the copies whose lag is known. Replaced, never changed.</summary>
     public IReadOnlyCollection<RestoreProgress> Progress { get; private set; } = [];
@@ -44,19 +44,19 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
     public SubscriptionInfo Describe()
     {
         var tasks = _tasks;
-        var caughtUpTasks = _ready;
-        _reported = caughtUpTasks;
+        var caughtUpTasks = _caughtUpTasks;
+        _reportedTasks = caughtUpTasks;
         return new(setup.Instance, setup.Options.ApplicationServer, tasks, caughtUpTasks)
         {
-            Tags = [.. setup.Options.Tags.Select(SubscriptionInfo.TagOf)],
+            Tags = [.. setup.Options.Tags.Select(SubscriptionInfo.FormatTag)],
         };
     }
 
     /// <summary>Whether a copy lacks no more than <see cref="StreamsOptions.AcceptableLag"/>.</summary>
-    public bool IsReady(TaskId task) => _ready.Contains(task);
+    public bool IsReady(TaskId task) => _caughtUpTasks.Contains(task);
 
     /// <summary>Call it after a rebalance, so that the copies are planned again.</summary>
-    public void Plan() => _mustPlan = true;
+    public void RequestReplan() => _mustPlan = true;
 
     /// <summary>Copies until it is cancelled.</summary>
     /// <exception cref="ClientException">The cluster does not respond. Copies stay as they are, and continue with the next call.</exception>
@@ -73,28 +73,28 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
             if (_mustPlan)
             {
                 _mustPlan = false;
-                await PlanAsync(stopping);
+                await ReplanAsync(stopping);
             }
 
             var previousProgress = Progress;
-            var previouslyCaughtUp = _ready;
+            var previouslyCaughtUp = _caughtUpTasks;
             await _mutex.WaitAsync(stopping);
             try
             {
-                await CopyAsync(consumer, stopping);
+                await ApplyChangelogsAsync(consumer, stopping);
             }
             finally
             {
                 _mutex.Release();
             }
 
-            if (!previousProgress.SequenceEqual(Progress) || !previouslyCaughtUp.SequenceEqual(_ready))
+            if (!previousProgress.SequenceEqual(Progress) || !previouslyCaughtUp.SequenceEqual(_caughtUpTasks))
             {
                 setup.Changed.Notify();
             }
 
             // Once all copies have caught up, a rebalance can move their tasks here.
-            if (_hasFewTasks && _ready.Count == _tasks.Count && _ready.Except(_reported).Any())
+            if (_hasFewTasks && _caughtUpTasks.Count == _tasks.Count && _caughtUpTasks.Except(_reportedTasks).Any())
             {
                 _hasFewTasks = false;
                 rejoin();
@@ -102,14 +102,14 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
 
             if (_tasks.Count == 0)
             {
-                await Task.Delay(Timeout, stopping);
+                await Task.Delay(PollInterval, stopping);
             }
         }
     }
 
     /// <summary>Hands over the copies of tasks that this instance now runs.</summary>
     /// <returns>The copies that exist for these tasks.</returns>
-    public async Task<Dictionary<TaskId, ThreadTask>> TakeAsync(IReadOnlyCollection<TaskId> tasks, CancellationToken cancellation)
+    public async Task<Dictionary<TaskId, ThreadTask>> TakeCopiesAsync(IReadOnlyCollection<TaskId> tasks, CancellationToken cancellation)
     {
         await _mutex.WaitAsync(cancellation);
         try
@@ -117,7 +117,7 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
             var copies = new Dictionary<TaskId, ThreadTask>();
             foreach (var task in tasks.Where(_copies.ContainsKey))
             {
-                copies.Add(task, Remove(task));
+                copies.Add(task, RemoveCopy(task));
             }
 
             return copies;
@@ -132,17 +132,17 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
     {
         foreach (var copy in _copies.Keys.ToList())
         {
-            Remove(copy).Task.CloseStores();
+            RemoveCopy(copy).Task.CloseStores();
         }
 
         _mutex.Dispose();
     }
 
     /// <summary>Applies the fetched changelog records. Waits briefly if there are none.</summary>
-    private async Task CopyAsync(Consumer<byte[], byte[]> consumer, CancellationToken stopping)
+    private async Task ApplyChangelogsAsync(Consumer<byte[], byte[]> consumer, CancellationToken stopping)
     {
-        consumer.Unassign([.. _left]);
-        _left.Clear();
+        consumer.Unassign([.. _partitionsToUnassign]);
+        _partitionsToUnassign.Clear();
         var added = _stores.Keys.Except(consumer.Assignment).ToList();
         if (added.Count > 0)
         {
@@ -161,7 +161,7 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
             return;
         }
 
-        foreach (var record in await consumer.NextBatchAsync(Timeout, stopping))
+        foreach (var record in await consumer.NextBatchAsync(PollInterval, stopping))
         {
             var (copy, store) = _stores[record.TopicPartition];
             Changelog.Restore(store, record);
@@ -185,10 +185,10 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
         }
 
         Progress = [.. progress];
-        _ready = [.. _copies.Where(copy => IsCaughtUp(copy.Value)).Select(copy => copy.Key)];
+        _caughtUpTasks = [.. _copies.Where(copy => IsCaughtUp(copy.Value)).Select(copy => copy.Key)];
 
         bool IsCaughtUp(ThreadTask copy) =>
-            copy.LoggedStores(setup).Keys.All(partition => consumer.Lag(partition) <= setup.Options.AcceptableLag);
+            copy.GetLoggedStores(setup).Keys.All(partition => consumer.Lag(partition) <= setup.Options.AcceptableLag);
     }
 
     /// <summary>Whether a thread of another instance has at least two tasks more than a thread of this one.</summary>
@@ -198,8 +198,8 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
         var mostElsewhere = 0;
         foreach (var member in members)
         {
-            var isHere = TaskAssignor.InfoOf(member.UserData)?.Instance == setup.Instance;
-            var taskCount = member.Partitions.Select(setup.TaskOf).Distinct().Count();
+            var isHere = TaskAssignor.ReadSubscriptionInfo(member.UserData)?.Instance == setup.Instance;
+            var taskCount = member.Partitions.Select(setup.GetTaskId).Distinct().Count();
             if (isHere)
             {
                 fewestHere = Math.Min(fewestHere, taskCount);
@@ -213,32 +213,32 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
         return fewestHere < mostElsewhere - 1;
     }
 
-    private async Task PlanAsync(CancellationToken stopping)
+    private async Task ReplanAsync(CancellationToken stopping)
     {
         var group = await setup.Client.Admin.DescribeGroupAsync(setup.ApplicationId, cancellation: stopping);
         if (group.State != "Stable")
         {
             // Try again later: some members have not received their assignment yet.
             _mustPlan = true;
-            await Task.Delay(Timeout, stopping);
+            await Task.Delay(PollInterval, stopping);
             return;
         }
 
         _hasFewTasks = IsUnderloaded(group.Members);
-        var planned = StandbyPlan.Of(setup, group.Members).GetValueOrDefault(setup.Instance) ?? [];
+        var planned = StandbyPlan.Compute(setup, group.Members).GetValueOrDefault(setup.Instance) ?? [];
         await _mutex.WaitAsync(stopping);
         try
         {
             foreach (var obsolete in _copies.Keys.Except(planned).ToList())
             {
-                Remove(obsolete).Task.CloseStores();
+                RemoveCopy(obsolete).Task.CloseStores();
             }
 
             foreach (var added in planned.Except(_copies.Keys).ToList())
             {
                 var copy = factory.Create(added);
                 _copies[added] = copy;
-                foreach (var (partition, store) in copy.LoggedStores(setup))
+                foreach (var (partition, store) in copy.GetLoggedStores(setup))
                 {
                     _stores.Add(partition, (copy, store));
                 }
@@ -256,17 +256,17 @@ internal sealed partial class StandbyTasks(ApplicationSetup setup, TaskFactory f
         HasPlanned(setup.Logger, setup.ApplicationId, string.Join(", ", planned));
     }
 
-    private ThreadTask Remove(TaskId task)
+    private ThreadTask RemoveCopy(TaskId task)
     {
         _copies.Remove(task, out var copy);
-        foreach (var partition in copy!.LoggedStores(setup).Keys)
+        foreach (var partition in copy!.GetLoggedStores(setup).Keys)
         {
             _stores.Remove(partition);
-            _left.Add(partition);
+            _partitionsToUnassign.Add(partition);
         }
 
         _tasks = [.. _copies.Keys];
-        _ready = [.. _ready.Where(_copies.ContainsKey)];
+        _caughtUpTasks = [.. _caughtUpTasks.Where(_copies.ContainsKey)];
         return copy;
     }
 

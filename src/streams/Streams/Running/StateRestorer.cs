@@ -10,31 +10,31 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
 {
     private const int MaxConcurrentRestores = 4;
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan PollTimeout = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(10);
 
     /// <summary>Limits the concurrent restores, because each has its own connections.</summary>
-    private readonly SemaphoreSlim _turns = new(MaxConcurrentRestores);
+    private readonly SemaphoreSlim _restoreSlots = new(MaxConcurrentRestores);
 
-    private readonly ConcurrentDictionary<TopicPartition, RestoreProgress> _running = new();
+    private readonly ConcurrentDictionary<TopicPartition, RestoreProgress> _progressByChangelog = new();
 
     /// <summary>The state on the local disk, which need not be restored from changelogs.</summary>
     public LocalState Local { get; } = new(setup);
 
     /// <summary>The restores in progress.</summary>
-    public IReadOnlyCollection<RestoreProgress> Running => [.. _running.Values];
+    public IReadOnlyCollection<RestoreProgress> Running => [.. _progressByChangelog.Values];
 
     /// <summary>Completes when the stores hold what they held when the task ended elsewhere.</summary>
     /// <exception cref="ClientException">The topics cannot be read.</exception>
     public async Task RestoreAsync(ThreadTask task, CancellationToken cancellation)
     {
-        var stores = task.LoggedStores(setup);
+        var stores = task.GetLoggedStores(setup);
         if (stores.Count == 0)
         {
             return;
         }
 
-        await WaitForTurnAsync(cancellation);
+        await AcquireRestoreSlotAsync(cancellation);
         try
         {
             await using var consumer = setup.Client.CreateConsumer<byte[], byte[]>(null, setup.ReadingStores, values: HeadroomBytes.Instance);
@@ -50,7 +50,7 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
                 store.BeginRestore();
             }
 
-            await ReadAsync(consumer, stores, cancellation);
+            await ReplayChangelogsAsync(consumer, stores, cancellation);
             foreach (var store in stores.Values)
             {
                 store.EndRestore();
@@ -60,23 +60,23 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
         {
             foreach (var partition in stores.Keys)
             {
-                _running.TryRemove(partition, out _);
+                _progressByChangelog.TryRemove(partition, out _);
             }
 
-            _turns.Release();
+            _restoreSlots.Release();
         }
     }
 
-    public void Dispose() => _turns.Dispose();
+    public void Dispose() => _restoreSlots.Dispose();
 
-    private static RecordVisitor VisitorOf(IManagedStore store) => (in record, timestampMs) => Changelog.Restore(store, record, timestampMs);
+    private static RecordVisitor CreateRestoreVisitor(IManagedStore store) => (in record, timestampMs) => Changelog.Restore(store, record, timestampMs);
 
-    private async Task WaitForTurnAsync(CancellationToken cancellation)
+    private async Task AcquireRestoreSlotAsync(CancellationToken cancellation)
     {
         setup.Memory.AddWaitingRestores(1);
         try
         {
-            await _turns.WaitAsync(cancellation);
+            await _restoreSlots.WaitAsync(cancellation);
         }
         finally
         {
@@ -84,21 +84,21 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
         }
     }
 
-    private async Task ReadAsync(Consumer<byte[], byte[]> consumer, Dictionary<TopicPartition, IManagedStore> stores, CancellationToken cancellation)
+    private async Task ReplayChangelogsAsync(Consumer<byte[], byte[]> consumer, Dictionary<TopicPartition, IManagedStore> stores, CancellationToken cancellation)
     {
-        var incomplete = stores.Keys.Where(partition => !_running[partition].IsComplete)
-            .ToDictionary(partition => partition, partition => _running[partition].Start);
+        var incomplete = stores.Keys.Where(partition => !_progressByChangelog[partition].IsComplete)
+            .ToDictionary(partition => partition, partition => _progressByChangelog[partition].Start);
         consumer.Assign(incomplete);
         var startedAt = setup.Options.Time.GetTimestamp();
         var reportedAt = setup.Options.Time.GetTimestamp();
         while (incomplete.Count > 0)
         {
-            foreach (var record in await consumer.NextBatchAsync(Timeout, cancellation))
+            foreach (var record in await consumer.NextBatchAsync(PollTimeout, cancellation))
             {
                 Changelog.Restore(stores[record.TopicPartition], record);
             }
 
-            consumer.VisitRemaining(partition => VisitorOf(stores[partition]));
+            consumer.VisitRemaining(partition => CreateRestoreVisitor(stores[partition]));
             var isReportDue = setup.Options.Time.GetElapsedTime(reportedAt) >= ReportInterval;
             if (isReportDue)
             {
@@ -107,7 +107,7 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
 
             foreach (var partition in incomplete.Keys.ToList())
             {
-                var progress = _running[partition];
+                var progress = _progressByChangelog[partition];
                 if (consumer.Position(partition) is { } position && position > progress.Position)
                 {
                     progress = progress with { Position = Math.Min(position, progress.End) };
@@ -130,7 +130,7 @@ internal sealed partial class StateRestorer(ApplicationSetup setup) : IDisposabl
 
     private void ReportProgress(TopicPartition partition, RestoreProgress progress)
     {
-        _running[partition] = progress;
+        _progressByChangelog[partition] = progress;
         setup.Options.OnRestoring(progress);
     }
 

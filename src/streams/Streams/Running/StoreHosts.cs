@@ -44,7 +44,7 @@ public static class StoreHosts
             ?? throw new StreamsException($"The application {application.ApplicationId} has no state store '{store}'.");
         var group = await setup.Client.Admin.DescribeGroupAsync(application.ApplicationId, cancellation: cancellation);
         var assignedTopics = group.Members.SelectMany(member => member.Partitions).Select(partition => partition.Topic).Distinct();
-        var topics = setup.TopicsOf(subtopology, assignedTopics).ToList();
+        var topics = setup.GetSourceTopics(subtopology, assignedTopics).ToList();
         if (topics.Count == 0)
         {
             return new KeyHosts(null, null, []);
@@ -61,13 +61,13 @@ public static class StoreHosts
         StoreHost? activeHost = null;
         if (owner is not null)
         {
-            activeHost = new StoreHost(TaskAssignor.InfoOf(owner.UserData)?.Address, application.IsMember(owner.Id));
+            activeHost = new StoreHost(TaskAssignor.ReadSubscriptionInfo(owner.UserData)?.Address, application.IsMember(owner.Id));
         }
 
         var needsStandbys = withCopies && setup.Options.StandbyReplicas > 0 && setup.HasState(subtopology);
-        var plan = needsStandbys ? StandbyPlan.Of(setup, group.Members) : [];
+        var plan = needsStandbys ? StandbyPlan.Compute(setup, group.Members) : [];
         var standbyHosts = group.Members
-            .Select(member => TaskAssignor.InfoOf(member.UserData))
+            .Select(member => TaskAssignor.ReadSubscriptionInfo(member.UserData))
             .OfType<SubscriptionInfo>()
             .DistinctBy(info => info.Instance)
             .Where(HasStandbyOfKey)

@@ -34,7 +34,7 @@ public sealed record StoreResult<T>(StoreResultKind Kind, T? Value = default, st
 /// </remarks>
 public static class StoreLookups
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan LocateTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Gets the value of a key in a table or a global table.</summary>
     /// <param name="store">The name of the table's store.</param>
@@ -42,7 +42,7 @@ public static class StoreLookups
     /// <exception cref="ClientException">The cluster refuses to describe the application's group or topics.</exception>
     public static Task<StoreResult<TValue>> LookupAsync<TKey, TValue>(
         this StreamsApplication application, string store, TKey key, CancellationToken cancellation = default) =>
-        QueryAsync<TKey, IReadOnlyKeyValueStore<TKey, TValue>, TValue>(
+        ReadOrLocateKeyAsync<TKey, IReadOnlyKeyValueStore<TKey, TValue>, TValue>(
             application, store, key, table => table.TryGet(key, out var value) ? new(StoreResultKind.Found, value) : null, cancellation);
 
     /// <summary>Gets the windows of a key that begin between two times, both included: their starts and values, the earliest first.</summary>
@@ -50,40 +50,40 @@ public static class StoreLookups
     public static Task<StoreResult<IReadOnlyList<KeyValuePair<DateTimeOffset, TValue>>>> LookupWindowsAsync<TKey, TValue>(
         this StreamsApplication application, string store, TKey key, DateTimeOffset from, DateTimeOffset to,
         CancellationToken cancellation = default) =>
-        QueryAsync(application, store, key, (IReadOnlyWindowStore<TKey, TValue> table) => IfAny(table.Fetch(key, from, to)), cancellation);
+        ReadOrLocateKeyAsync(application, store, key, (IReadOnlyWindowStore<TKey, TValue> table) => CreateResultIfAny(table.Fetch(key, from, to)), cancellation);
 
     /// <summary>Gets the sessions of a key between two times, as <see cref="IReadOnlySessionStore{TKey, TValue}.Fetch"/> does.</summary>
     /// <inheritdoc cref="LookupAsync"/>
     public static Task<StoreResult<IReadOnlyList<KeyValuePair<Window, TValue>>>> LookupSessionsAsync<TKey, TValue>(
         this StreamsApplication application, string store, TKey key, DateTimeOffset from, DateTimeOffset to,
         CancellationToken cancellation = default) =>
-        QueryAsync(application, store, key, (IReadOnlySessionStore<TKey, TValue> table) => IfAny(table.Fetch(key, from, to)), cancellation);
+        ReadOrLocateKeyAsync(application, store, key, (IReadOnlySessionStore<TKey, TValue> table) => CreateResultIfAny(table.Fetch(key, from, to)), cancellation);
 
-    private static StoreResult<IReadOnlyList<T>>? IfAny<T>(IEnumerable<T> entries)
+    private static StoreResult<IReadOnlyList<T>>? CreateResultIfAny<T>(IEnumerable<T> entries)
     {
         var found = entries.ToList();
         return found.Count > 0 ? new(StoreResultKind.Found, found) : null;
     }
 
     /// <param name="read">Returns null if one partition's store lacks the key.</param>
-    private static async Task<StoreResult<T>> QueryAsync<TKey, TStore, T>(
+    private static async Task<StoreResult<T>> ReadOrLocateKeyAsync<TKey, TStore, T>(
         StreamsApplication application, string name, TKey key, Func<TStore, StoreResult<T>?> read, CancellationToken cancellation)
         where TStore : class
     {
-        application.CheckStore(name);
+        application.CheckStoreExists(name);
         try
         {
             if (application.Setup.Topology.Stores[name].IsGlobal)
             {
-                application.CheckWhole(name, withCopies: false);
-                var globalStore = application.StoresOf(name, withCopies: false).Single();
-                return read(StoreQueries.As<TStore>(globalStore)) ?? new(StoreResultKind.Absent);
+                application.CheckStoreComplete(name, withCopies: false);
+                var globalStore = application.GetLocalStores(name, withCopies: false).Single();
+                return read(StoreQueries.CastStore<TStore>(globalStore)) ?? new(StoreResultKind.Absent);
             }
 
-            var searched = application.TasksWith(name).ToList();
+            var searched = application.GetTasksWithStore(name).ToList();
             foreach (var task in searched)
             {
-                if (read(StoreQueries.As<TStore>(task.Stores[name])) is { } found)
+                if (read(StoreQueries.CastStore<TStore>(task.Stores[name])) is { } found)
                 {
                     return found;
                 }
@@ -91,7 +91,7 @@ public static class StoreLookups
 
             application.CheckStarted(name);
             using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-            deadline.CancelAfter(Timeout);
+            deadline.CancelAfter(LocateTimeout);
             var (partition, host, _) = await application.LocateAsync(name, key, keys: null, withCopies: false, deadline.Token);
             if (host is null)
             {
@@ -104,7 +104,7 @@ public static class StoreLookups
             }
 
             // A closed store looks empty. A task that is still here was open during the search, so its miss is real.
-            var stillOpen = searched.Intersect(application.TasksWith(name));
+            var stillOpen = searched.Intersect(application.GetTasksWithStore(name));
             if (stillOpen.Any(task => task.Id.Partition == partition))
             {
                 return new(StoreResultKind.Absent);
@@ -122,7 +122,7 @@ public static class StoreLookups
         }
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
-            return NotReady($"The cluster has not reported within {Timeout.TotalSeconds} s which instance has the key.");
+            return NotReady($"The cluster has not reported within {LocateTimeout.TotalSeconds} s which instance has the key.");
         }
 
         static StoreResult<T> NotReady(string reason) => new(StoreResultKind.NotReady, Reason: reason);

@@ -22,7 +22,7 @@ public static class StoreQueries
     /// </param>
     public static IReadOnlyKeyValueStore<TKey, TValue> KeyValueStore<TKey, TValue>(this StreamsApplication application, string name, bool withCopies)
     {
-        application.CheckStore(name);
+        application.CheckStoreExists(name);
         return new ManyKeyValueStores<TKey, TValue>(application, name, withCopies);
     }
 
@@ -35,7 +35,7 @@ public static class StoreQueries
     /// <param name="withCopies">As for <see cref="KeyValueStore{TKey, TValue}(StreamsApplication, string, bool)"/>.</param>
     public static IReadOnlyWindowStore<TKey, TValue> WindowStore<TKey, TValue>(this StreamsApplication application, string name, bool withCopies)
     {
-        application.CheckStore(name);
+        application.CheckStoreExists(name);
         return new ManyWindowStores<TKey, TValue>(application, name, withCopies);
     }
 
@@ -48,25 +48,25 @@ public static class StoreQueries
     /// <param name="withCopies">As for <see cref="KeyValueStore{TKey, TValue}(StreamsApplication, string, bool)"/>.</param>
     public static IReadOnlySessionStore<TKey, TValue> SessionStore<TKey, TValue>(this StreamsApplication application, string name, bool withCopies)
     {
-        application.CheckStore(name);
+        application.CheckStoreExists(name);
         return new ManySessionStores<TKey, TValue>(application, name, withCopies);
     }
 
     /// <exception cref="StreamsException">The store is of another kind, or has other types.</exception>
-    internal static T As<T>(IStateStore store)
+    internal static T CastStore<T>(IStateStore store)
         where T : class =>
         store as T ?? throw new StreamsException($"The state store '{store.Name}' is a {store.GetType().Name}, and not a {typeof(T).Name}.");
 
-    private static IEnumerable<T> Stores<T>(StreamsApplication application, string name, bool withCopies)
+    private static IEnumerable<T> GetAvailableStores<T>(StreamsApplication application, string name, bool withCopies)
         where T : class =>
-        application.StoresOf(name, withCopies).Select(As<T>);
+        application.GetLocalStores(name, withCopies).Select(CastStore<T>);
 
     /// <summary>Takes a snapshot of the stores, and checks at the same time that none is missing.</summary>
-    private static List<T> AllStores<T>(StreamsApplication application, string name, bool withCopies)
+    private static List<T> GetAllStoresOrThrow<T>(StreamsApplication application, string name, bool withCopies)
         where T : class
     {
-        var stores = Stores<T>(application, name, withCopies).ToList();
-        application.CheckWhole(name, withCopies);
+        var stores = GetAvailableStores<T>(application, name, withCopies).ToList();
+        application.CheckStoreComplete(name, withCopies);
         return stores;
     }
 
@@ -75,13 +75,13 @@ public static class StoreQueries
     {
         public string Name => name;
 
-        public long Count => All.Sum(store => store.Count);
+        public long Count => PartitionStores.Sum(store => store.Count);
 
-        private List<IReadOnlyKeyValueStore<TKey, TValue>> All => AllStores<IReadOnlyKeyValueStore<TKey, TValue>>(application, name, withCopies);
+        private List<IReadOnlyKeyValueStore<TKey, TValue>> PartitionStores => GetAllStoresOrThrow<IReadOnlyKeyValueStore<TKey, TValue>>(application, name, withCopies);
 
         public bool TryGet(TKey key, [MaybeNullWhen(false)] out TValue value)
         {
-            foreach (var store in Stores<IReadOnlyKeyValueStore<TKey, TValue>>(application, name, withCopies))
+            foreach (var store in GetAvailableStores<IReadOnlyKeyValueStore<TKey, TValue>>(application, name, withCopies))
             {
                 if (store.TryGet(key, out value))
                 {
@@ -89,22 +89,22 @@ public static class StoreQueries
                 }
             }
 
-            application.CheckWhole(name, withCopies);
+            application.CheckStoreComplete(name, withCopies);
             value = default;
             return false;
         }
 
-        IEnumerable<KeyValuePair<TKey, TValue>> IReadOnlyKeyValueStore<TKey, TValue>.All() => All.SelectMany(store => store.All());
+        IEnumerable<KeyValuePair<TKey, TValue>> IReadOnlyKeyValueStore<TKey, TValue>.All() => PartitionStores.SelectMany(store => store.All());
 
-        public IEnumerable<KeyValuePair<TKey, TValue>> Range(TKey from, TKey to) => All.SelectMany(store => store.Range(from, to));
+        public IEnumerable<KeyValuePair<TKey, TValue>> Range(TKey from, TKey to) => PartitionStores.SelectMany(store => store.Range(from, to));
 
-        public IEnumerable<KeyValuePair<TKey, TValue>> ReverseAll() => Enumerable.Reverse(All).SelectMany(store => store.ReverseAll());
+        public IEnumerable<KeyValuePair<TKey, TValue>> ReverseAll() => Enumerable.Reverse(PartitionStores).SelectMany(store => store.ReverseAll());
 
         public IEnumerable<KeyValuePair<TKey, TValue>> ReverseRange(TKey from, TKey to) =>
-            Enumerable.Reverse(All).SelectMany(store => store.ReverseRange(from, to));
+            Enumerable.Reverse(PartitionStores).SelectMany(store => store.ReverseRange(from, to));
 
         public IEnumerable<KeyValuePair<TKey, TValue>> WithPrefix<TPrefix>(TPrefix prefix, ISerde<TPrefix>? format = null) =>
-            All.SelectMany(store => store.WithPrefix(prefix, format));
+            PartitionStores.SelectMany(store => store.WithPrefix(prefix, format));
     }
 
     private sealed class ManyWindowStores<TKey, TValue>(StreamsApplication application, string name, bool withCopies)
@@ -112,11 +112,11 @@ public static class StoreQueries
     {
         public string Name => name;
 
-        private List<IReadOnlyWindowStore<TKey, TValue>> All => AllStores<IReadOnlyWindowStore<TKey, TValue>>(application, name, withCopies);
+        private List<IReadOnlyWindowStore<TKey, TValue>> PartitionStores => GetAllStoresOrThrow<IReadOnlyWindowStore<TKey, TValue>>(application, name, withCopies);
 
         public bool TryGet(TKey key, DateTimeOffset start, [MaybeNullWhen(false)] out TValue value)
         {
-            foreach (var store in Stores<IReadOnlyWindowStore<TKey, TValue>>(application, name, withCopies))
+            foreach (var store in GetAvailableStores<IReadOnlyWindowStore<TKey, TValue>>(application, name, withCopies))
             {
                 if (store.TryGet(key, start, out value))
                 {
@@ -124,16 +124,16 @@ public static class StoreQueries
                 }
             }
 
-            application.CheckWhole(name, withCopies);
+            application.CheckStoreComplete(name, withCopies);
             value = default;
             return false;
         }
 
         public IEnumerable<KeyValuePair<DateTimeOffset, TValue>> Fetch(TKey key, DateTimeOffset from, DateTimeOffset to) =>
-            All.SelectMany(store => store.Fetch(key, from, to));
+            PartitionStores.SelectMany(store => store.Fetch(key, from, to));
 
         public IEnumerable<KeyValuePair<Windowed<TKey>, TValue>> FetchAll(DateTimeOffset from, DateTimeOffset to) =>
-            All.SelectMany(store => store.FetchAll(from, to)).OrderBy(pair => pair.Key.Window.StartMs);
+            PartitionStores.SelectMany(store => store.FetchAll(from, to)).OrderBy(pair => pair.Key.Window.StartMs);
     }
 
     private sealed class ManySessionStores<TKey, TValue>(StreamsApplication application, string name, bool withCopies)
@@ -143,7 +143,7 @@ public static class StoreQueries
 
         public bool TryGet(TKey key, Window session, [MaybeNullWhen(false)] out TValue value)
         {
-            foreach (var store in Stores<IReadOnlySessionStore<TKey, TValue>>(application, name, withCopies))
+            foreach (var store in GetAvailableStores<IReadOnlySessionStore<TKey, TValue>>(application, name, withCopies))
             {
                 if (store.TryGet(key, session, out value))
                 {
@@ -151,12 +151,12 @@ public static class StoreQueries
                 }
             }
 
-            application.CheckWhole(name, withCopies);
+            application.CheckStoreComplete(name, withCopies);
             value = default;
             return false;
         }
 
         public IEnumerable<KeyValuePair<Window, TValue>> Fetch(TKey key, DateTimeOffset from, DateTimeOffset to) =>
-            AllStores<IReadOnlySessionStore<TKey, TValue>>(application, name, withCopies).SelectMany(store => store.Fetch(key, from, to));
+            GetAllStoresOrThrow<IReadOnlySessionStore<TKey, TValue>>(application, name, withCopies).SelectMany(store => store.Fetch(key, from, to));
     }
 }

@@ -27,10 +27,10 @@ internal sealed class StreamThread(
     private TaskManager? _tasks;
 
     /// <summary>The read whose records have not been queued yet. The consumer runs the rebalance callbacks inside it.</summary>
-    private Task<IReadOnlyList<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>>>? _read;
+    private Task<IReadOnlyList<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>>>? _pendingRead;
 
     /// <summary>Wakes the thread when a restore has ended or a service has responded. Replaced before the tasks are asked.</summary>
-    private volatile TaskCompletionSource _wake = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile TaskCompletionSource _wakeSignal = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Stopped → Joining ⇄ Running, and from either back to Stopped.</summary>
     private enum State
@@ -69,20 +69,20 @@ internal sealed class StreamThread(
     {
         using var ending = new CancellationTokenSource();
         using var reading = CancellationTokenSource.CreateLinkedTokenSource(stopping);
-        await using var producer = setup.Client.CreateProducer(setup.ProducerOf(number));
+        await using var producer = setup.Client.CreateProducer(setup.GetProducerOptions(number));
         var clients = CreateClients(producer);
-        var tasks = new TaskManager(setup, clients, factory, standbys, restorer, () => _wake.TrySetResult(), ending.Token);
+        var tasks = new TaskManager(setup, clients, factory, standbys, restorer, () => _wakeSignal.TrySetResult(), ending.Token);
         var executor = new TaskExecutor(setup, clients, tasks, Processed, Committed, changed);
         _consumer = clients.Consumer;
         _tasks = tasks;
-        _read = null;
+        _pendingRead = null;
         _state = State.Joining;
         try
         {
             await _member.RemoveAsync(stopping);
             await clients.Commits.BeginAsync(stopping);
-            Subscribe(CallbacksFor(tasks, ending.Token));
-            await LoopAsync(tasks, executor, reading.Token, stopping);
+            SubscribeToSources(CreateRebalanceCallbacks(tasks, ending.Token));
+            await RunProcessingLoopAsync(tasks, executor, reading.Token, stopping);
         }
         catch (OperationCanceledException) when (stopping.IsCancellationRequested)
         {
@@ -98,7 +98,7 @@ internal sealed class StreamThread(
             _state = State.Stopped;
             changed();
             await reading.CancelAsync();
-            if (_read is Task pendingRead)
+            if (_pendingRead is Task pendingRead)
             {
                 await pendingRead.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
@@ -155,7 +155,7 @@ internal sealed class StreamThread(
         var consumerOptions = setup.Reading with
         {
             AutoCommitInterval = TimeSpan.Zero,
-            Assignors = [new TaskAssignor(setup, topics, Describe)],
+            Assignors = [new TaskAssignor(setup, topics, CreateSubscriptionInfo)],
             OffsetReset = setup.Options.OffsetReset,
             InstanceId = _member.Name,
         };
@@ -178,13 +178,13 @@ internal sealed class StreamThread(
     /// Reports local state as copies, so that it attracts its tasks. With standby copies, only those are reported, because other
     /// instances plan by them.
     /// </summary>
-    private SubscriptionInfo Describe()
+    private SubscriptionInfo CreateSubscriptionInfo()
     {
         var info = standbys.Describe();
-        return setup.Options.StandbyReplicas > 0 ? info : info with { Copies = restorer.Local.Tasks() };
+        return setup.Options.StandbyReplicas > 0 ? info : info with { Copies = restorer.Local.FindSavedTasks() };
     }
 
-    private RebalanceCallbacks CallbacksFor(TaskManager tasks, CancellationToken ending) => new()
+    private RebalanceCallbacks CreateRebalanceCallbacks(TaskManager tasks, CancellationToken ending) => new()
     {
         Assigned = partitions => ChangeTasksAsync(() => tasks.AssignAsync(partitions), ending),
         Revoked = partitions => ChangeTasksAsync(() => tasks.RevokeAsync(partitions, areLost: false), CancellationToken.None),
@@ -196,7 +196,7 @@ internal sealed class StreamThread(
         Shared = () =>
         {
             TryTransition(State.Joining, State.Running);
-            standbys.Plan();
+            standbys.RequestReplan();
             changed();
             return Task.CompletedTask;
         },
@@ -216,14 +216,14 @@ internal sealed class StreamThread(
         }
     }
 
-    private void Subscribe(RebalanceCallbacks callbacks)
+    private void SubscribeToSources(RebalanceCallbacks callbacks)
     {
         var sources = setup.Subtopologies.SelectMany(subtopology => subtopology.Sources).ToList();
-        var names = sources.SelectMany(source => source.Topics).Select(setup.Names.Of).Distinct().ToList();
+        var names = sources.SelectMany(source => source.Topics).Select(setup.Names.ResolveTopic).Distinct().ToList();
         if (sources.Exists(source => source.Pattern is not null))
         {
             var namePatterns = names.Select(name => $"^{Regex.Escape(name)}$");
-            var sourcePatterns = sources.Select(source => source.Pattern).OfType<Regex>().Select(setup.Names.Embedded);
+            var sourcePatterns = sources.Select(source => source.Pattern).OfType<Regex>().Select(setup.Names.ToEmbeddedPattern);
             var alternatives = namePatterns.Concat(sourcePatterns).Select(pattern => $"(?:{pattern})");
             _consumer!.Subscribe(new Regex(string.Join('|', alternatives)), callbacks);
         }
@@ -233,27 +233,27 @@ internal sealed class StreamThread(
         }
     }
 
-    private async Task LoopAsync(TaskManager tasks, TaskExecutor executor, CancellationToken reading, CancellationToken stopping)
+    private async Task RunProcessingLoopAsync(TaskManager tasks, TaskExecutor executor, CancellationToken reading, CancellationToken stopping)
     {
         var hasMoreWork = false;
         while (true)
         {
             stopping.ThrowIfCancellationRequested();
-            if (_read is null)
+            if (_pendingRead is null)
             {
                 _bytes.Reuse();
-                _read = _consumer!.NextBatchAsync(reading).AsTask();
+                _pendingRead = _consumer!.NextBatchAsync(reading).AsTask();
             }
 
-            var read = _read;
+            var read = _pendingRead;
             if (!read.IsCompleted && !hasMoreWork)
             {
-                await Task.WhenAny(read, _wake.Task, Task.Delay(MaxIdle, setup.Options.Time, stopping));
+                await Task.WhenAny(read, _wakeSignal.Task, Task.Delay(MaxIdle, setup.Options.Time, stopping));
             }
 
-            if (_wake.Task.IsCompleted)
+            if (_wakeSignal.Task.IsCompleted)
             {
-                _wake = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                _wakeSignal = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             }
 
             await _mutex.WaitAsync(stopping);
@@ -262,11 +262,11 @@ internal sealed class StreamThread(
                 tasks.RevocationFailure?.Throw();
                 if (read.IsCompleted)
                 {
-                    _read = null;
+                    _pendingRead = null;
                     executor.Enqueue(await read);
                 }
 
-                hasMoreWork = await executor.ProcessAsync(_read);
+                hasMoreWork = await executor.ProcessAsync(_pendingRead);
                 executor.PrepareRead();
                 await executor.CommitIfDueAsync();
             }

@@ -15,7 +15,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     private readonly CancellationTokenSource _stopping = new();
     private readonly InternalTopics _topics;
     private readonly StateRestorer _restorer;
-    private readonly GlobalTables _global;
+    private readonly GlobalTables _globalTables;
     private readonly TaskScheduler _scheduler = ServiceThreads.Inherited;
     private readonly Lock _lock = new();
 
@@ -38,8 +38,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         _setup = new ApplicationSetup(topology, applicationId, client, options);
         _topics = new InternalTopics(_setup);
         _restorer = new StateRestorer(_setup);
-        _global = new GlobalTables(_setup);
-        _ = _stopping.Token.Register(Changed);
+        _globalTables = new GlobalTables(_setup);
+        _ = _stopping.Token.Register(NotifyStateChanged);
         _running = _scheduler.Run(() => RunAsync(begins ?? Task.CompletedTask));
     }
 
@@ -113,7 +113,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
 
     /// <summary>Waits until the application processes records.</summary>
     /// <exception cref="StreamsException">It has ended before.</exception>
-    public Task WhenRunningAsync(CancellationToken cancellation = default) => WhenAsync(() => State == StreamsState.Running, cancellation);
+    public Task WhenRunningAsync(CancellationToken cancellation = default) => WaitUntilAsync(() => State == StreamsState.Running, cancellation);
 
     /// <summary>Adds or removes threads of this instance. A removed thread commits, and the group gives its tasks to other threads.</summary>
     /// <remarks>
@@ -129,8 +129,8 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(count, 1);
         _wantedThreads = count;
-        Changed();
-        return WhenAsync(() => _threads.Count == _wantedThreads, cancellation);
+        NotifyStateChanged();
+        return WaitUntilAsync(() => _threads.Count == _wantedThreads, cancellation);
     }
 
     /// <summary>Stops processing records and running scheduled actions in this instance, until <see cref="Resume"/>.</summary>
@@ -170,7 +170,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     internal bool IsMember(string id) => _threads.Any(thread => thread.MemberId == id);
 
     /// <exception cref="StreamsException">There is no such store.</exception>
-    internal void CheckStore(string name)
+    internal void CheckStoreExists(string name)
     {
         if (!_setup.Topology.Stores.ContainsKey(name))
         {
@@ -204,10 +204,10 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         }
     }
 
-    /// <summary>Checks that <see cref="StoresOf"/> is complete, so that a key that it lacks is really absent.</summary>
+    /// <summary>Checks that <see cref="GetLocalStores"/> is complete, so that a key that it lacks is really absent.</summary>
     /// <param name="withCopies">Whether standby copies were searched too.</param>
     /// <exception cref="StateNotReadyException">The stores may be incomplete.</exception>
-    internal void CheckWhole(string name, bool withCopies)
+    internal void CheckStoreComplete(string name, bool withCopies)
     {
         CheckStarted(name);
         if (_setup.Topology.Stores[name].IsGlobal)
@@ -229,7 +229,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
             return;
         }
 
-        var copying = CopiesOf(name).Where(copy => !_standbys!.IsReady(copy.Id)).Select(copy => copy.Id.Partition).Order().ToList();
+        var copying = GetStandbysWithStore(name).Where(copy => !_standbys!.IsReady(copy.Id)).Select(copy => copy.Id.Partition).Order().ToList();
         if (copying.Count > 0)
         {
             throw new StateNotReadyException(
@@ -240,17 +240,17 @@ public sealed partial class StreamsApplication : IAsyncDisposable
 
     /// <summary>The stores of a name that tasks of this instance have now.</summary>
     /// <param name="withCopies">Whether to include standby copies.</param>
-    internal IEnumerable<IStateStore> StoresOf(string name, bool withCopies)
+    internal IEnumerable<IStateStore> GetLocalStores(string name, bool withCopies)
     {
-        if (_global.Stores.TryGetValue(name, out var globalStore))
+        if (_globalTables.Stores.TryGetValue(name, out var globalStore))
         {
             return [globalStore];
         }
 
-        var tasks = TasksWith(name);
+        var tasks = GetTasksWithStore(name);
         if (withCopies)
         {
-            tasks = tasks.Concat(CopiesOf(name));
+            tasks = tasks.Concat(GetStandbysWithStore(name));
         }
 
         return tasks.Select(task => task.Stores[name]);
@@ -260,12 +260,12 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     internal bool HasCopy(TaskId task) => _standbys?.IsReady(task) == true;
 
     /// <summary>The restored tasks of this instance that have a store.</summary>
-    internal IEnumerable<StreamTask> TasksWith(string store) =>
+    internal IEnumerable<StreamTask> GetTasksWithStore(string store) =>
         _threads.SelectMany(thread => thread.Tasks).Where(task => task.IsRestored).Select(task => task.Task)
             .Where(task => task.Stores.ContainsKey(store));
 
     /// <summary>Copies of tasks that this instance does not run itself.</summary>
-    internal IEnumerable<StreamTask> CopiesOf(string name)
+    internal IEnumerable<StreamTask> GetStandbysWithStore(string name)
     {
         var planned = _standbys?.Planned ?? [];
         return planned.Where(copy => copy.Stores.ContainsKey(name) && !IsActiveTask(copy.Id));
@@ -274,7 +274,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     private bool IsActiveTask(TaskId id) => _threads.Any(thread => thread.Tasks.Any(task => task.Task.Id == id));
 
     /// <exception cref="StreamsException">The application has ended before.</exception>
-    private async Task WhenAsync(Func<bool> isReached, CancellationToken cancellation)
+    private async Task WaitUntilAsync(Func<bool> isReached, CancellationToken cancellation)
     {
         while (true)
         {
@@ -297,7 +297,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     private async Task RunAsync(Task begins)
     {
         StreamsMetrics.Add(this);
-        await SupervisedLoop.Ends(Fail).RunAsync(() => WorkAsync(begins), _stopping.Token);
+        await SupervisedLoop.Ends(StopWithFailure).RunAsync(() => RunLoopsAsync(begins), _stopping.Token);
         StreamsMetrics.Remove(this);
         lock (_lock)
         {
@@ -305,7 +305,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
             _hasEnded = true;
         }
 
-        Changed();
+        NotifyStateChanged();
         if (Failure is not null)
         {
             ExceptionDispatchInfo.Throw(Failure);
@@ -313,22 +313,22 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     }
 
     /// <summary>Runs all loops. They end when the application is stopped, and the first permanent failure stops it.</summary>
-    private async Task WorkAsync(Task begins)
+    private async Task RunLoopsAsync(Task begins)
     {
         var stopping = _stopping.Token;
         await begins.WaitAsync(stopping);
-        await KeepTryingAsync(() => _topics.PrepareAsync(stopping), IsUnreachable, NotReady);
+        await RunWithRetriesAsync(() => _topics.PrepareAsync(stopping), IsUnreachable, NotReady);
         stopping.ThrowIfCancellationRequested();
         var globalTablesLoaded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         // Do not retry once the global tables are loaded: tasks then use their stores, and a retry would replace them.
-        var globalTablesLoop = KeepTryingAsync(() => _global.RunAsync(globalTablesLoaded, stopping), e => IsUnreachable(e) && !globalTablesLoaded.Task.IsCompleted, NotReady);
+        var globalTablesLoop = RunWithRetriesAsync(() => _globalTables.RunAsync(globalTablesLoaded, stopping), e => IsUnreachable(e) && !globalTablesLoaded.Task.IsCompleted, NotReady);
         await Task.WhenAny(globalTablesLoaded.Task, globalTablesLoop);
         if (!globalTablesLoaded.Task.IsCompleted)
         {
             return;
         }
 
-        var factory = new TaskFactory(_setup, _global.Stores);
+        var factory = new TaskFactory(_setup, _globalTables.Stores);
         void TriggerRebalance() => _threads.FirstOrDefault(thread => thread.HasJoined)?.Rejoin();
         using var standbys = new StandbyTasks(_setup, factory, TriggerRebalance);
         _standbys = standbys;
@@ -338,11 +338,11 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         var upstreamMonitor = new UpstreamMonitor(_setup, () => GetWatermarks().Where(watermark => watermark.Topic.Sink is null));
         await Task.WhenAll(
         [
-            RunThreadsAsync(number => new StreamThread(number, _setup, _topics, factory, standbys, _restorer, Changed)),
-            KeepTryingAsync(() => standbys.RunAsync(stopping), IsUnreachable, NotCopying),
-            KeepTryingAsync(() => writerMonitor.RunAsync(stopping), _ => true, NotWatching),
-            KeepTryingAsync(() => upstreamMonitor.RunAsync(stopping), _ => true, NotWatching),
-            KeepTryingAsync(() => _restorer.Local.CleanUpAsync(() => State == StreamsState.Running, stopping), _ => true, NotCleaned),
+            RunThreadsAsync(number => new StreamThread(number, _setup, _topics, factory, standbys, _restorer, NotifyStateChanged)),
+            RunWithRetriesAsync(() => standbys.RunAsync(stopping), IsUnreachable, NotCopying),
+            RunWithRetriesAsync(() => writerMonitor.RunAsync(stopping), _ => true, NotWatching),
+            RunWithRetriesAsync(() => upstreamMonitor.RunAsync(stopping), _ => true, NotWatching),
+            RunWithRetriesAsync(() => _restorer.Local.CleanUpAsync(() => State == StreamsState.Running, stopping), _ => true, NotCleaned),
             globalTablesLoop,
         ]);
     }
@@ -364,10 +364,10 @@ public sealed partial class StreamsApplication : IAsyncDisposable
                     while (runs.Count < wanted)
                     {
                         var removing = CancellationTokenSource.CreateLinkedTokenSource(_stopping.Token);
-                        runs.Push((KeepRunningAsync(_threads[runs.Count], removing.Token), removing));
+                        runs.Push((SuperviseThreadAsync(_threads[runs.Count], removing.Token), removing));
                     }
 
-                    Changed();
+                    NotifyStateChanged();
                 }
                 else if (runs.Count > wanted)
                 {
@@ -379,7 +379,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
                     }
 
                     _threads = [.. _threads.SkipLast(1)];
-                    Changed();
+                    NotifyStateChanged();
                 }
                 else
                 {
@@ -389,7 +389,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         }
         catch (Exception e)
         {
-            Fail(e);
+            StopWithFailure(e);
         }
 
         await Task.WhenAll(runs.Select(StopThreadAsync));
@@ -403,17 +403,17 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     }
 
     /// <summary>Ends all loops because one has failed.</summary>
-    private void Fail(Exception error)
+    private void StopWithFailure(Exception error)
     {
         Interlocked.CompareExchange(ref _failure, error, null);
         _ = _stopping.CancelAsync();
         Failed(_setup.Logger, error, ApplicationId);
     }
 
-    private Task KeepRunningAsync(StreamThread thread, CancellationToken stopping)
+    private Task SuperviseThreadAsync(StreamThread thread, CancellationToken stopping)
     {
         var isFirstRun = true;
-        return KeepTryingAsync(RunThreadOnceAsync, ShouldRestartThread, Restarting, stopping);
+        return RunWithRetriesAsync(RunThreadOnceAsync, ShouldRestartThread, Restarting, stopping);
 
         async Task RunThreadOnceAsync()
         {
@@ -455,14 +455,14 @@ public sealed partial class StreamsApplication : IAsyncDisposable
     private static bool IsUnreachable(Exception error) => error is ClientException { IsRetriable: true };
 
     /// <param name="ending">Ends the loop; null if it ends with the application.</param>
-    private Task KeepTryingAsync(
+    private Task RunWithRetriesAsync(
         Func<Task> run, Func<Exception, bool> canRetry, Action<ILogger, Exception, string, TimeSpan> logRetry, CancellationToken? ending = null)
     {
         var stopping = ending ?? _stopping.Token;
-        var loop = SupervisedLoop.Restarts(ReportRetry).Unless(error => !canRetry(error), Fail)
+        var loop = SupervisedLoop.Restarts(ReportRetry).Unless(error => !canRetry(error), StopWithFailure)
             .WithBackoff(MinBackoff, MaxBackoff, _setup.Options.Time).On(_scheduler);
         // The outer loop is needed because the user's failure handler may throw too.
-        return SupervisedLoop.Ends(Fail).Start(() => loop.RunAsync(run, stopping), stopping);
+        return SupervisedLoop.Ends(StopWithFailure).Start(() => loop.RunAsync(run, stopping), stopping);
 
         void ReportRetry(Exception error, TimeSpan pause)
         {
@@ -472,7 +472,7 @@ public sealed partial class StreamsApplication : IAsyncDisposable
         }
     }
 
-    private void Changed()
+    private void NotifyStateChanged()
     {
         lock (_lock)
         {

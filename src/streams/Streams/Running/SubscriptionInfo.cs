@@ -10,10 +10,10 @@ namespace Milena.Streams;
 /// <param name="Ready">The tasks whose copies have caught up to the acceptable lag.</param>
 internal sealed record SubscriptionInfo(string Instance, string? Address, IReadOnlyCollection<TaskId> Copies, IReadOnlyCollection<TaskId> Ready)
 {
-    /// <summary>Its <see cref="StreamsOptions.Tags"/>, each as <see cref="TagOf"/> writes it.</summary>
+    /// <summary>Its <see cref="StreamsOptions.Tags"/>, each as <see cref="FormatTag"/> writes it.</summary>
     public IReadOnlyCollection<string> Tags { get; init; } = [];
 
-    public static string TagOf(KeyValuePair<string, string> tag) => $"{Uri.EscapeDataString(tag.Key)}={Uri.EscapeDataString(tag.Value)}";
+    public static string FormatTag(KeyValuePair<string, string> tag) => $"{Uri.EscapeDataString(tag.Key)}={Uri.EscapeDataString(tag.Value)}";
 
     /// <summary>Encodes it as four lines of UTF-8.</summary>
     /// <remarks>
@@ -42,15 +42,15 @@ internal sealed record SubscriptionInfo(string Instance, string? Address, IReadO
         }
 
         var address = addressLine.Length == 0 ? null : addressLine;
-        return new SubscriptionInfo(instance, address, Tasks(copies), Tasks(readyAndTags))
+        return new SubscriptionInfo(instance, address, ParseTaskIds(copies), ParseTaskIds(readyAndTags))
         {
             Tags = [.. readyAndTags.Split(' ').Where(word => word.Contains('=', StringComparison.Ordinal))],
         };
     }
 
-    private static List<TaskId> Tasks(string text) => [.. text.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(Task).OfType<TaskId>()];
+    private static List<TaskId> ParseTaskIds(string text) => [.. text.Split(' ', StringSplitOptions.RemoveEmptyEntries).Select(ParseTaskId).OfType<TaskId>()];
 
-    private static TaskId? Task(string text)
+    private static TaskId? ParseTaskId(string text)
     {
         if (text.Split('_') is [var subtopology, var partition]
             && int.TryParse(subtopology, NumberStyles.None, CultureInfo.InvariantCulture, out var subtopologyId)

@@ -24,7 +24,7 @@ internal sealed class TaskAssignor(ApplicationSetup setup, InternalTopics intern
         [.. CooperativeSticky.UserData(assigned, generation)!, .. describe().Write()];
 
     /// <summary>Reads the subscription info from a member's user data; null if there is none.</summary>
-    public static SubscriptionInfo? InfoOf(ReadOnlyMemory<byte>? userData)
+    public static SubscriptionInfo? ReadSubscriptionInfo(ReadOnlyMemory<byte>? userData)
     {
         if (userData is not { Length: > GenerationBytes } data)
         {
@@ -37,20 +37,20 @@ internal sealed class TaskAssignor(ApplicationSetup setup, InternalTopics intern
     /// <summary>Adapts the internal topics to the tasks, so that each task's changelog partitions exist before it is assigned.</summary>
     /// <exception cref="StreamsException">A topic has more partitions than before, which would separate its keys from their state.</exception>
     internal override Task PrepareAsync(IReadOnlyDictionary<string, AssignableTopic> topics) =>
-        internalTopics.FollowAsync(topics.ToDictionary(topic => topic.Key, topic => topic.Value.Partitions), CancellationToken.None);
+        internalTopics.ReconcileIfChangedAsync(topics.ToDictionary(topic => topic.Key, topic => topic.Value.Partitions), CancellationToken.None);
 
     public override Dictionary<string, List<TopicPartition>> Assign(
         IReadOnlyList<MemberSubscription> members, IReadOnlyDictionary<string, AssignableTopic> topics)
     {
         var sourceTopics = setup.Subtopologies.ToDictionary(
-            subtopology => NameOf(subtopology.Id), subtopology => setup.TopicsOf(subtopology, topics.Keys).ToList());
+            subtopology => GetPseudoTopic(subtopology.Id), subtopology => setup.GetSourceTopics(subtopology, topics.Keys).ToList());
         var subtopologies = sourceTopics.ToDictionary(sources => sources.Key, sources => new AssignableTopic(CountTasks(sources.Value)));
         var taskOwners = members.Select(member => member with { Topics = [.. subtopologies.Keys], Owned = [.. ToTasks(member.Owned)] }).ToList();
 
         var assignment = CooperativeSticky.Assign(taskOwners, subtopologies);
         if (setup.Options.StandbyReplicas > 0)
         {
-            var stateful = setup.Subtopologies.Where(setup.HasState).Select(subtopology => NameOf(subtopology.Id)).ToHashSet();
+            var stateful = setup.Subtopologies.Where(setup.HasState).Select(subtopology => GetPseudoTopic(subtopology.Id)).ToHashSet();
             KeepUntilCopied(assignment, taskOwners, task => stateful.Contains(task.Topic));
         }
 
@@ -80,7 +80,7 @@ internal sealed class TaskAssignor(ApplicationSetup setup, InternalTopics intern
         var assigned = assignment.Values.SelectMany(tasks => tasks).ToHashSet();
         var taskCounts = assignment.ToDictionary(member => member.Key, member => member.Value.Count);
         var ownerCounts = members.SelectMany(member => member.Owned).CountBy(task => task).ToDictionary();
-        var states = members.ToDictionary(member => member.MemberId, MemberState.Of);
+        var states = members.ToDictionary(member => member.MemberId, MemberState.FromSubscription);
         foreach (var member in members)
         {
             var toRevoke = member.Owned.Where(task => !assigned.Contains(task)).ToList();
@@ -104,7 +104,7 @@ internal sealed class TaskAssignor(ApplicationSetup setup, InternalTopics intern
     /// <summary>Gives unowned tasks to members that have a copy of their state. The number of tasks per member does not change.</summary>
     internal static void PreferCopies(Dictionary<string, List<TopicPartition>> assignment, IReadOnlyList<MemberSubscription> members)
     {
-        var states = members.ToDictionary(member => member.MemberId, MemberState.Of);
+        var states = members.ToDictionary(member => member.MemberId, MemberState.FromSubscription);
         if (states.Values.All(state => state.Copies.Count == 0))
         {
             return;
@@ -135,22 +135,22 @@ internal sealed class TaskAssignor(ApplicationSetup setup, InternalTopics intern
         }
     }
 
-    private static string NameOf(int subtopology) => subtopology.ToString(CultureInfo.InvariantCulture);
+    private static string GetPseudoTopic(int subtopology) => subtopology.ToString(CultureInfo.InvariantCulture);
 
     /// <summary>A member's <see cref="SubscriptionInfo"/> in this assignor's terms. Empty for a member that sent none.</summary>
     private sealed record MemberState(string? Instance, HashSet<TopicPartition> Copies, HashSet<TopicPartition> Ready)
     {
-        public static MemberState Of(MemberSubscription member)
+        public static MemberState FromSubscription(MemberSubscription member)
         {
-            if (InfoOf(member.UserData) is not { } info)
+            if (ReadSubscriptionInfo(member.UserData) is not { } info)
             {
                 return new(Instance: null, Copies: [], Ready: []);
             }
 
-            return new(info.Instance, Tasks(info.Copies), Tasks(info.Ready));
+            return new(info.Instance, ToPseudoPartitions(info.Copies), ToPseudoPartitions(info.Ready));
         }
 
-        private static HashSet<TopicPartition> Tasks(IEnumerable<TaskId> ids) =>
-            [.. ids.Select(id => new TopicPartition(NameOf(id.Subtopology), id.Partition))];
+        private static HashSet<TopicPartition> ToPseudoPartitions(IEnumerable<TaskId> ids) =>
+            [.. ids.Select(id => new TopicPartition(GetPseudoTopic(id.Subtopology), id.Partition))];
     }
 }

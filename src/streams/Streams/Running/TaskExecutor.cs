@@ -14,18 +14,18 @@ internal sealed partial class TaskExecutor(
     private const int MaxRecordsPerTurn = 2000;
 
     private readonly Commits _commits = clients.Commits;
-    private readonly Func<TopicPartition, long?> _lag = clients.Consumer.Lag;
+    private readonly Func<TopicPartition, long?> _getLag = clients.Consumer.Lag;
 
     public void Enqueue(IReadOnlyList<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> records)
     {
-        setup.Options.Traffic?.Read(records, setup.Options.OnRead);
+        setup.Options.Traffic?.CountReadRecords(records, setup.Options.OnRead);
         // Records of one partition are adjacent, so the queue is looked up only when the partition changes.
         PartitionQueue? queue = null;
         foreach (var record in records)
         {
             if (queue is null || queue.Partition.Partition != record.Partition || queue.Partition.Topic != record.Topic)
             {
-                queue = tasks.TaskOf(record.TopicPartition).Task.QueueOf(record.TopicPartition);
+                queue = tasks.GetTask(record.TopicPartition).Task.GetQueue(record.TopicPartition);
             }
 
             queue.AddBorrowed(record);
@@ -40,14 +40,14 @@ internal sealed partial class TaskExecutor(
         var hasMoreWork = false;
         foreach (var running in tasks.All)
         {
-            if (!await running.IsOpenAsync())
+            if (!await running.TryOpenAsync())
             {
                 continue;
             }
 
             if (!running.IsAnnounced)
             {
-                Resume(running, running.Task.Partitions);
+                ResumePartitions(running, running.Task.Partitions);
                 running.IsAnnounced = true;
                 changed();
             }
@@ -56,7 +56,7 @@ internal sealed partial class TaskExecutor(
             // Handle finished service calls even while the task may not take a record.
             running.Task.CompleteCalls();
             var count = await ProcessRecordsAsync(running, read);
-            RunScheduled(running);
+            RunScheduledActions(running);
             await _commits.EnsureCapacityAsync(running);
             if (count > 0)
             {
@@ -65,8 +65,8 @@ internal sealed partial class TaskExecutor(
 
             if (running.Paused.Count > 0)
             {
-                var drained = running.Paused.Where(partition => running.Task.QueueOf(partition).Count < setup.Options.MaxWaitingRecords);
-                Resume(running, [.. drained]);
+                var drained = running.Paused.Where(partition => running.Task.GetQueue(partition).Count < setup.Options.MaxWaitingRecords);
+                ResumePartitions(running, [.. drained]);
             }
 
             var isCommitUnblocked = running.AwaitsCalls && !running.Task.Context.Calls.AreUnrepeatable;
@@ -94,7 +94,7 @@ internal sealed partial class TaskExecutor(
         }
     }
 
-    public Task CommitIfDueAsync() => _commits.AreDue ? CommitAsync() : _commits.ReportAsync(tasks.All);
+    public Task CommitIfDueAsync() => _commits.AreDue ? CommitAllTasksAsync() : _commits.ReportAsync(tasks.All);
 
     /// <summary>If a record has caused the failure, prepares the next attempt as <see cref="Retries"/> describes.</summary>
     public async Task HandleFailureAsync(Exception error)
@@ -111,7 +111,7 @@ internal sealed partial class TaskExecutor(
             setup.Retries.RecordFailure(running.Task, wasRejected: error is ClientException);
         }
 
-        if (MayCommitAt(error))
+        if (CanCommitAtFailure(error))
         {
             await CommitAtFailureAsync();
         }
@@ -129,7 +129,7 @@ internal sealed partial class TaskExecutor(
                 await _commits.EnsureAsync();
             }
 
-            var hasProcessed = running.IsRetried ? await RetryAsync(running) : running.Task.Process();
+            var hasProcessed = running.IsRetried ? await ReprocessRecordAsync(running) : running.Task.Process();
             if (!hasProcessed)
             {
                 break;
@@ -145,7 +145,7 @@ internal sealed partial class TaskExecutor(
             if (_commits.AreDue)
             {
                 // Commit between records too, because slow records could otherwise exceed the transaction timeout.
-                await CommitAsync();
+                await CommitAllTasksAsync();
             }
         }
 
@@ -154,7 +154,7 @@ internal sealed partial class TaskExecutor(
 
     private bool CanTakeRecord(RunningTask running, Task? read)
     {
-        if (setup.IsPaused || running.AwaitsCalls || !running.Empty.MayProceed(running.Task, _lag))
+        if (setup.IsPaused || running.AwaitsCalls || !running.Empty.MayProceed(running.Task, _getLag))
         {
             return false;
         }
@@ -170,7 +170,7 @@ internal sealed partial class TaskExecutor(
     }
 
     /// <summary>Runs what is due by the clock. A task that may not take records only retries its service calls.</summary>
-    private void RunScheduled(RunningTask running)
+    private void RunScheduledActions(RunningTask running)
     {
         if (setup.IsPaused || running.AwaitsCalls)
         {
@@ -178,7 +178,7 @@ internal sealed partial class TaskExecutor(
         }
         else if (running.IsRetried)
         {
-            RunHeld(running, running.Task.Punctuate);
+            RunWithBufferedOutput(running, running.Task.Punctuate);
         }
         else
         {
@@ -186,7 +186,7 @@ internal sealed partial class TaskExecutor(
         }
     }
 
-    private void Resume(RunningTask running, IReadOnlyCollection<TopicPartition> partitions)
+    private void ResumePartitions(RunningTask running, IReadOnlyCollection<TopicPartition> partitions)
     {
         if (partitions.Count > 0)
         {
@@ -195,14 +195,14 @@ internal sealed partial class TaskExecutor(
         }
     }
 
-    private async Task CommitAsync()
+    private async Task CommitAllTasksAsync()
     {
         await _commits.CommitAsync(tasks.All);
         committed.Add();
         setup.Changed.Notify();
     }
 
-    private bool MayCommitAt(Exception error)
+    private bool CanCommitAtFailure(Exception error)
     {
         // After a failure in a rebalance callback, the tasks may belong to another instance.
         if (!setup.Options.CommitsAtFailure || tasks.RevocationFailure is not null)
@@ -241,7 +241,7 @@ internal sealed partial class TaskExecutor(
     }
 
     /// <summary>Processes a record as <see cref="Retries"/> describes.</summary>
-    private async ValueTask<bool> RetryAsync(RunningTask running)
+    private async ValueTask<bool> ReprocessRecordAsync(RunningTask running)
     {
         var task = running.Task;
         if (task.FindNext() is not { Retried: { } failedAttempt } next || next.HeadOffset > failedAttempt.Offset)
@@ -261,9 +261,9 @@ internal sealed partial class TaskExecutor(
             }
         }
 
-        var hasProcessed = isFailedRecord ? RunHeld(running, task.Process) : task.Process();
+        var hasProcessed = isFailedRecord ? RunWithBufferedOutput(running, task.Process) : task.Process();
         task.EmitHeldUpdates();
-        if (failedAttempt.CommitsAfter(offset))
+        if (failedAttempt.ShouldCommitAfter(offset))
         {
             await _commits.CommitAsync(tasks.All);
         }
@@ -272,7 +272,7 @@ internal sealed partial class TaskExecutor(
     }
 
     /// <summary>Runs work that may fail again after some of its results, and sends them only if it does not.</summary>
-    private bool RunHeld(RunningTask running, Func<bool> work)
+    private bool RunWithBufferedOutput(RunningTask running, Func<bool> work)
     {
         if (!setup.Options.CommitsAtFailure)
         {
@@ -288,7 +288,7 @@ internal sealed partial class TaskExecutor(
         catch (ClientException e)
         {
             // As when the record's own step sends a result that is too large.
-            running.Task.Context.Skip(e);
+            running.Task.Context.SkipOrThrow(e);
         }
 
         return result;

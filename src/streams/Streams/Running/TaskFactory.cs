@@ -34,9 +34,9 @@ internal sealed record ThreadTask(StreamTask Task, ThreadOutput Output)
     public Dictionary<Model.TopicPartition, Guid> TopicIds { get; } = [];
 
     /// <summary>The task's logged stores, by changelog partition.</summary>
-    public Dictionary<Model.TopicPartition, IManagedStore> LoggedStores(ApplicationSetup setup) =>
+    public Dictionary<Model.TopicPartition, IManagedStore> GetLoggedStores(ApplicationSetup setup) =>
         Task.Stores.Where(store => setup.Topology.Stores[store.Key].IsLogged)
-        .ToDictionary(store => new Model.TopicPartition(setup.Names.ChangelogOf(store.Key), Task.Id.Partition), store => store.Value);
+        .ToDictionary(store => new Model.TopicPartition(setup.Names.GetChangelogTopic(store.Key), Task.Id.Partition), store => store.Value);
 }
 
 /// <summary>Gives what a task writes to the thread that runs it.</summary>
@@ -46,7 +46,7 @@ internal sealed class ThreadOutput : IOutput
     private string? _lastTopic;
     private ProducerOutput? _output;
     private Producer? _producer;
-    private SingleInstanceOutput? _held;
+    private SingleInstanceOutput? _heldResults;
 
     /// <summary>Whether results wait for <see cref="Release"/>. After a failure, they are never sent.</summary>
     public bool IsHolding { get; private set; }
@@ -54,12 +54,12 @@ internal sealed class ThreadOutput : IOutput
     /// <summary>Whether a record for one of the task's topics has failed. It may be that of another task.</summary>
     public bool MayHaveLostRecords => _topics.Any(Producer.HasFailedToPost);
 
-    public Producer Producer => _producer ?? throw NoThread();
+    public Producer Producer => _producer ?? throw CreateNoThreadError();
 
-    private ProducerOutput Output => _output ?? throw NoThread();
+    private ProducerOutput Output => _output ?? throw CreateNoThreadError();
 
     /// <summary>Called before the task processes anything.</summary>
-    public void Begin(ProducerOutput output, Producer producer)
+    public void AttachToThread(ProducerOutput output, Producer producer)
     {
         _output = output;
         _producer = producer;
@@ -68,14 +68,14 @@ internal sealed class ThreadOutput : IOutput
     /// <summary>Keeps the results from now on as bytes, and does not send them.</summary>
     public void Hold()
     {
-        _held ??= new SingleInstanceOutput();
+        _heldResults ??= new SingleInstanceOutput();
         IsHolding = true;
     }
 
     /// <summary>Sends the held results.</summary>
     public void Release()
     {
-        while (_held is not null && _held.Written.TryDequeue(out var result))
+        while (_heldResults is not null && _heldResults.Written.TryDequeue(out var result))
         {
             var record = new Record<byte[], byte[]>(Maybe.Of(result.Key!), Maybe.Of(result.Value!), result.TimestampMs, result.Headers);
             Output.Send(result.Topic, result.Partition, record, Serdes.For<byte[]>(), Serdes.For<byte[]>());
@@ -91,7 +91,7 @@ internal sealed class ThreadOutput : IOutput
         TrackTopic(topic);
         if (IsHolding)
         {
-            _held!.Send(topic, partition, record, keys, values);
+            _heldResults!.Send(topic, partition, record, keys, values);
         }
         else
         {
@@ -117,5 +117,5 @@ internal sealed class ThreadOutput : IOutput
         }
     }
 
-    private static InvalidOperationException NoThread() => new("The task writes before a thread runs it.");
+    private static InvalidOperationException CreateNoThreadError() => new("The task writes before a thread runs it.");
 }

@@ -24,28 +24,28 @@ internal sealed partial class TaskManager(
     /// <summary>The error of committing or closing tasks during a rebalance. Nothing may be processed or committed after it.</summary>
     public ExceptionDispatchInfo? RevocationFailure { get; private set; }
 
-    public RunningTask TaskOf(TopicPartition partition) => _tasks[setup.TaskOf(partition)];
+    public RunningTask GetTask(TopicPartition partition) => _tasks[setup.GetTaskId(partition)];
 
     /// <summary>From now on, tasks are closed without a commit. May be called without the mutex.</summary>
     public void MarkWorkFailed() => _hasWorkFailed = true;
 
     public async Task AssignAsync(IReadOnlyCollection<TopicPartition> partitions)
     {
-        var newTaskIds = partitions.Select(setup.TaskOf).Distinct().Where(id => !_tasks.ContainsKey(id)).ToList();
-        var promoted = await standbys.TakeAsync(newTaskIds, ending);
-        foreach (var taskPartitions in partitions.GroupBy(setup.TaskOf))
+        var newTaskIds = partitions.Select(setup.GetTaskId).Distinct().Where(id => !_tasks.ContainsKey(id)).ToList();
+        var promoted = await standbys.TakeCopiesAsync(newTaskIds, ending);
+        foreach (var taskPartitions in partitions.GroupBy(setup.GetTaskId))
         {
             if (!_tasks.TryGetValue(taskPartitions.Key, out var running))
             {
-                running = Start(promoted.GetValueOrDefault(taskPartitions.Key) ?? factory.Create(taskPartitions.Key));
+                running = StartTask(promoted.GetValueOrDefault(taskPartitions.Key) ?? factory.Create(taskPartitions.Key));
                 _tasks.Add(taskPartitions.Key, running);
             }
 
             foreach (var partition in taskPartitions)
             {
-                running.Task.Read(partition);
-                var failedAttempt = setup.Retries.LastOf(partition);
-                running.Task.QueueOf(partition).Retried = failedAttempt;
+                running.Task.AddPartition(partition);
+                var failedAttempt = setup.Retries.FindLastFailure(partition);
+                running.Task.GetQueue(partition).Retried = failedAttempt;
                 running.IsRetried |= failedAttempt is not null;
             }
 
@@ -72,7 +72,7 @@ internal sealed partial class TaskManager(
     {
         try
         {
-            var revoked = partitions.Select(setup.TaskOf).Distinct().Where(_tasks.ContainsKey).Select(id => _tasks[id]).ToList();
+            var revoked = partitions.Select(setup.GetTaskId).Distinct().Where(_tasks.ContainsKey).Select(id => _tasks[id]).ToList();
             Dictionary<TopicPartition, StoreCheckpoint> checkpoints = [];
             if (!areLost && !_hasWorkFailed && RevocationFailure is null)
             {
@@ -83,7 +83,7 @@ internal sealed partial class TaskManager(
                 await clients.Commits.DropAsync(ending);
             }
 
-            await CloseAsync(revoked, partitions, checkpoints);
+            await CloseRevokedTasksAsync(revoked, partitions, checkpoints);
         }
         catch (Exception e)
         {
@@ -95,9 +95,9 @@ internal sealed partial class TaskManager(
     /// <summary>Closes all tasks without a commit.</summary>
     public Task DropAllAsync() => RevokeAsync([.. _tasks.Values.SelectMany(running => running.Task.Partitions)], areLost: true);
 
-    private RunningTask Start(ThreadTask task)
+    private RunningTask StartTask(ThreadTask task)
     {
-        task.Output.Begin(clients.Output, clients.Producer);
+        task.Output.AttachToThread(clients.Output, clients.Producer);
         task.Task.Context.Calls.Ended += wake;
         return new RunningTask(task, new EmptyPartitions(setup.Options.MaxTaskIdle, setup.Options.Time), restorer, wake, ending)
         {
@@ -110,8 +110,8 @@ internal sealed partial class TaskManager(
     {
         foreach (var (partition, position) in committed)
         {
-            var running = TaskOf(partition);
-            var queue = running.Task.QueueOf(partition);
+            var running = GetTask(partition);
+            var queue = running.Task.GetQueue(partition);
             running.BeginAt(partition, position.Offset);
             queue.Restore(TaskTimes.Read(position.Metadata, running.Task.Context));
             if (queue.Watermark is not null)
@@ -141,7 +141,7 @@ internal sealed partial class TaskManager(
                 .First(source => source.Reads(partition.Topic, setup.Names));
             if (firstOffsets is not null && firstOffsets.TryGetValue(partition, out var offset))
             {
-                Seek(partition, offset);
+                SeekPartition(partition, offset);
             }
             else if ((source.OffsetReset ?? setup.Options.OffsetReset) == OffsetReset.Latest)
             {
@@ -157,15 +157,15 @@ internal sealed partial class TaskManager(
         {
             foreach (var (partition, end) in await clients.Consumer.EndOffsetsAsync(atEnd, ending))
             {
-                Seek(partition, end);
+                SeekPartition(partition, end);
             }
         }
     }
 
-    private void Seek(TopicPartition partition, long offset)
+    private void SeekPartition(TopicPartition partition, long offset)
     {
         clients.Consumer.Seek(partition, offset);
-        TaskOf(partition).Task.QueueOf(partition).BeginAt(offset);
+        GetTask(partition).Task.GetQueue(partition).BeginAt(offset);
     }
 
     /// <returns>The changelog positions with which the local state of the revoked tasks may be saved.</returns>
@@ -175,7 +175,7 @@ internal sealed partial class TaskManager(
         {
             await clients.Commits.CommitAsync(_tasks.Values, revoked);
             var restored = revoked.Where(running => running.IsRestored).Select(running => running.Made);
-            return await restorer.Local.PositionsAsync(restored, clients.Membership);
+            return await restorer.Local.CreateCheckpointsAsync(restored, clients.Membership);
         }
         catch (TasksTakenException e) when (!setup.Options.ExactlyOnce)
         {
@@ -186,13 +186,13 @@ internal sealed partial class TaskManager(
     }
 
     /// <summary>Takes the partitions from their tasks, and closes the tasks that have none left.</summary>
-    private async Task CloseAsync(
+    private async Task CloseRevokedTasksAsync(
         List<RunningTask> tasks, IReadOnlyCollection<TopicPartition> partitions, Dictionary<TopicPartition, StoreCheckpoint> checkpoints)
     {
         ExceptionDispatchInfo? firstFailure = null;
         foreach (var running in tasks)
         {
-            var removed = running.Leave(partitions);
+            var removed = running.RemovePartitions(partitions);
             if (running.Task.Partitions.Count > 0)
             {
                 Left(setup.Logger, running.Task.Id, setup.ApplicationId, string.Join(", ", removed));

@@ -6,9 +6,9 @@ internal sealed class Throughput(TimeProvider time)
     /// <summary>The rate covers one to two such windows, provided that it is read at least once per window.</summary>
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(30);
 
-    private readonly Lock _reading = new();
-    private (long At, long Total) _atWindow = (time.GetTimestamp(), 0);
-    private (long At, long Total) _atWindowBefore = (time.GetTimestamp(), 0);
+    private readonly Lock _rateLock = new();
+    private (long At, long Total) _currentWindowStart = (time.GetTimestamp(), 0);
+    private (long At, long Total) _previousWindowStart = (time.GetTimestamp(), 0);
     private long _total;
     private long _lastBatchMs;
 
@@ -22,24 +22,24 @@ internal sealed class Throughput(TimeProvider time)
     /// <summary>Thread-safe. Also advances the window of the rate, which takes a lock, so call it once for a batch.</summary>
     public void AddBatch(long count)
     {
-        _ = PerSecond();
+        _ = GetRatePerSecond();
         Interlocked.Add(ref _total, count);
         Volatile.Write(ref _lastBatchMs, time.GetUtcNow().ToUnixTimeMilliseconds());
     }
 
-    public double PerSecond()
+    public double GetRatePerSecond()
     {
-        lock (_reading)
+        lock (_rateLock)
         {
             var now = (At: time.GetTimestamp(), Total);
-            if (time.GetElapsedTime(_atWindow.At, now.At) >= Window)
+            if (time.GetElapsedTime(_currentWindowStart.At, now.At) >= Window)
             {
-                _atWindowBefore = _atWindow;
-                _atWindow = now;
+                _previousWindowStart = _currentWindowStart;
+                _currentWindowStart = now;
             }
 
-            var seconds = time.GetElapsedTime(_atWindowBefore.At, now.At).TotalSeconds;
-            return seconds > 0 ? (now.Total - _atWindowBefore.Total) / seconds : 0;
+            var seconds = time.GetElapsedTime(_previousWindowStart.At, now.At).TotalSeconds;
+            return seconds > 0 ? (now.Total - _previousWindowStart.Total) / seconds : 0;
         }
     }
 }

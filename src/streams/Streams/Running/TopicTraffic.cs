@@ -16,10 +16,10 @@ internal sealed class TopicTraffic(string sink, TimeProvider time)
     /// <summary>By topic.</summary>
     public IReadOnlyDictionary<string, Input> Inputs => _inputs;
 
-    public Input Of(string topic) => _inputs.GetOrAdd(topic, static (_, time) => new Input(new(time), new(time), new(time)), time);
+    public Input GetOrAddInput(string topic) => _inputs.GetOrAdd(topic, static (_, time) => new Input(new(time), new(time), new(time)), time);
 
     /// <param name="onRead">As <see cref="StreamsOptions.OnRead"/>.</param>
-    public void Read(IReadOnlyList<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> records, Action<string, int>? onRead)
+    public void CountReadRecords(IReadOnlyList<ConsumedRecord<ArraySegment<byte>, ArraySegment<byte>>> records, Action<string, int>? onRead)
     {
         // Records of one partition are adjacent.
         var next = 0;
@@ -40,7 +40,7 @@ internal sealed class TopicTraffic(string sink, TimeProvider time)
             }
 
             var count = next - first;
-            var input = Of(topic);
+            var input = GetOrAddInput(topic);
             input.Records.AddBatch(count);
             input.Bytes.AddBatch(bytes);
             onRead?.Invoke(topic, count);

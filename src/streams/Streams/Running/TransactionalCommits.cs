@@ -19,7 +19,7 @@ internal sealed class TransactionalCommits(
     private readonly ApplicationSetup _setup = setup;
     private readonly StreamsOptions _options = setup.Options;
     private readonly ProducerOutput _output = output;
-    private Transaction? _open;
+    private Transaction? _transaction;
 
     /// <summary>Whether an error ends only the transaction: it timed out, or the thread's tasks or transactional id have a new owner.</summary>
     public static bool IsTransient(Exception error)
@@ -50,11 +50,11 @@ internal sealed class TransactionalCommits(
         return clientError.IsRetriable || isTransactionError || isMembershipError;
     }
 
-    public override async Task BeginAsync(CancellationToken cancellation) => _open = await producer.BeginTransactionAsync(cancellation);
+    public override async Task BeginAsync(CancellationToken cancellation) => _transaction = await producer.BeginTransactionAsync(cancellation);
 
     public override async Task DropAsync(CancellationToken cancellation)
     {
-        await _open!.DisposeAsync();
+        await _transaction!.DisposeAsync();
         _output.Clear();
         await BeginAsync(cancellation);
     }
@@ -64,7 +64,7 @@ internal sealed class TransactionalCommits(
     {
         // Records after one with a running call are already processed, and committing its offset with their output would process them twice.
         var openTasks = all.Where(running => running.IsAnnounced).ToList();
-        if (!await EndCallsAsync(openTasks, _options.Producer.TransactionTimeout))
+        if (!await TryFinishCallsAsync(openTasks, _options.Producer.TransactionTimeout))
         {
             throw new ClientException(ErrorCode.RequestTimedOut,
                 $"A service has not responded within the {_options.Producer.TransactionTimeout} that a transaction may take.");
@@ -74,7 +74,7 @@ internal sealed class TransactionalCommits(
         // Flush before sending the offsets. Once the group has accepted them, another instance may get the tasks, and it restores only
         // what is written by then.
         await producer.FlushAsync(CancellationToken.None);
-        var positions = all.SelectMany(running => running.Uncommitted()).ToDictionary();
+        var positions = all.SelectMany(running => running.GetUncommittedOffsets()).ToDictionary();
         if (positions.Count == 0 && !_output.HasWritten)
         {
             return;
@@ -94,11 +94,11 @@ internal sealed class TransactionalCommits(
         var sentAt = Moment.Now(_options.Time);
         if (positions.Count == 0)
         {
-            await membership.EnsureAsync();
+            await membership.EnsureMembershipAsync();
         }
 
-        await _open!.AddPositionsAsync(consumer, positions, CancellationToken.None);
-        await _open.CommitAsync(CancellationToken.None);
+        await _transaction!.AddPositionsAsync(consumer, positions, CancellationToken.None);
+        await _transaction.CommitAsync(CancellationToken.None);
         if (positions.Count > 0)
         {
             membership.Confirm(sentAt);
@@ -106,7 +106,7 @@ internal sealed class TransactionalCommits(
 
         await BeginAsync(CancellationToken.None);
         _output.Clear();
-        Committed(all, positions);
+        OnCommitted(all, positions);
     }
 
     /// <summary>The order does not matter here, because nothing is visible before the commit.</summary>

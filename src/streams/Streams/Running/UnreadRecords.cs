@@ -8,24 +8,24 @@ namespace Milena.Streams;
 /// <param name="consumer">Reads as the tasks do, and is used for nothing else.</param>
 internal sealed class UnreadRecords(Consumer<byte[], byte[]> consumer)
 {
-    private const int MaxWaits = 100;
+    private const int MaxPolls = 100;
 
-    private static readonly TimeSpan Timeout = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollTimeout = TimeSpan.FromMilliseconds(100);
 
     /// <summary>Each partition's position at the last call, and what is known about the offsets after it.</summary>
-    private readonly Dictionary<TopicPartition, Known> _known = [];
+    private readonly Dictionary<TopicPartition, Known> _knownRanges = [];
 
     /// <summary>Reads a partition only if its position has not moved since the last call.</summary>
     /// <returns>The partitions that are known to have no record in their range.</returns>
-    public async Task<HashSet<TopicPartition>> FindNoneAsync(
+    public async Task<HashSet<TopicPartition>> FindDrainedPartitionsAsync(
         IReadOnlyDictionary<TopicPartition, (long From, long End)> ranges, CancellationToken cancellation)
     {
         var toProbe = new List<TopicPartition>();
         foreach (var (partition, (from, end)) in ranges)
         {
-            if (!_known.TryGetValue(partition, out var known) || known.From != from)
+            if (!_knownRanges.TryGetValue(partition, out var known) || known.From != from)
             {
-                _known[partition] = new Known(from, from, HasRecord: false);
+                _knownRanges[partition] = new Known(from, from, HasRecord: false);
             }
             else if (!known.HasRecord && known.NoneUntil < end)
             {
@@ -35,20 +35,20 @@ internal sealed class UnreadRecords(Consumer<byte[], byte[]> consumer)
 
         if (toProbe.Count > 0)
         {
-            await ReadAsync(toProbe, ranges, cancellation);
+            await ProbePartitionsAsync(toProbe, ranges, cancellation);
         }
 
-        return [.. ranges.Where(range => _known[range.Key].NoneUntil >= range.Value.End).Select(range => range.Key)];
+        return [.. ranges.Where(range => _knownRanges[range.Key].NoneUntil >= range.Value.End).Select(range => range.Key)];
     }
 
-    private async Task ReadAsync(
+    private async Task ProbePartitionsAsync(
         List<TopicPartition> remaining, IReadOnlyDictionary<TopicPartition, (long From, long End)> ranges, CancellationToken cancellation)
     {
         var starts = await consumer.BeginningOffsetsAsync(remaining, cancellation);
-        consumer.Assign(remaining.ToDictionary(partition => partition, partition => Math.Max(starts[partition], _known[partition].NoneUntil)));
-        for (var polls = 0; remaining.Count > 0 && polls < MaxWaits; polls++)
+        consumer.Assign(remaining.ToDictionary(partition => partition, partition => Math.Max(starts[partition], _knownRanges[partition].NoneUntil)));
+        for (var polls = 0; remaining.Count > 0 && polls < MaxPolls; polls++)
         {
-            var records = await consumer.NextBatchAsync(Timeout, cancellation);
+            var records = await consumer.NextBatchAsync(PollTimeout, cancellation);
             var firstOffsets = records
                 .DistinctBy(record => record.TopicPartition)
                 .ToDictionary(record => record.TopicPartition, record => record.Offset);
@@ -57,10 +57,10 @@ internal sealed class UnreadRecords(Consumer<byte[], byte[]> consumer)
                 var hasRecord = firstOffsets.TryGetValue(partition, out var noneUntil);
                 if (!hasRecord)
                 {
-                    noneUntil = consumer.Position(partition) ?? _known[partition].NoneUntil;
+                    noneUntil = consumer.Position(partition) ?? _knownRanges[partition].NoneUntil;
                 }
 
-                _known[partition] = _known[partition] with { NoneUntil = noneUntil, HasRecord = hasRecord };
+                _knownRanges[partition] = _knownRanges[partition] with { NoneUntil = noneUntil, HasRecord = hasRecord };
                 // A lag of zero before the end of the range means that an open transaction blocks the read.
                 if (hasRecord || noneUntil >= ranges[partition].End || consumer.Lag(partition) == 0)
                 {

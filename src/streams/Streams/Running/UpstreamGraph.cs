@@ -21,9 +21,9 @@ internal sealed class UpstreamGraph(Upstream upstream, string applicationId)
 
     /// <summary>Adds a topic that the waiting application reads.</summary>
     /// <param name="keepsTimes">Whether the application's times are the timestamps of the records.</param>
-    public UpstreamTopic Add(string topic, bool keepsTimes) => Find(topic, topic, upstream.WritersOf(topic), keepsTimes)!;
+    public UpstreamTopic Add(string topic, bool keepsTimes) => GetOrAddTopic(topic, topic, upstream.WritersOf(topic), keepsTimes)!;
 
-    private UpstreamTopic? Find(string name, string localName, IReadOnlyList<UpstreamWriter>? writers, bool keepsTimes)
+    private UpstreamTopic? GetOrAddTopic(string name, string localName, IReadOnlyList<UpstreamWriter>? writers, bool keepsTimes)
     {
         if (!_topics.TryAdd((name, keepsTimes), null))
         {
@@ -31,28 +31,28 @@ internal sealed class UpstreamGraph(Upstream upstream, string applicationId)
         }
 
         var inputs = (writers ?? []).Where(writer => writer.ApplicationId != applicationId)
-            .SelectMany(writer => InputsOf(writer, localName, keepsTimes && writer.KeepsTimes));
+            .SelectMany(writer => FindInputs(writer, localName, keepsTimes && writer.KeepsTimes));
         var topic = new UpstreamTopic(name, IsWritten: writers is not null, [.. inputs]);
         _topics[(name, keepsTimes)] = topic;
         Topics.Add(topic);
         return topic;
     }
 
-    private IEnumerable<UpstreamInput> InputsOf(UpstreamWriter writer, string outputTopic, bool keepsTimes)
+    private IEnumerable<UpstreamInput> FindInputs(UpstreamWriter writer, string outputTopic, bool keepsTimes)
     {
         var sinks = writer.Topology.Nodes.OfType<SinkDefinition>().Where(sink => sink.Topic == outputTopic);
-        foreach (var source in TimedTopic.FeedsOf(sinks))
+        foreach (var source in TimedTopic.FindFeedingSources(sinks))
         {
             foreach (var inputTopic in source.Topics)
             {
                 UpstreamTopic? topic;
                 if (writer.Topology.InternalTopics.ContainsKey(inputTopic))
                 {
-                    topic = Find($"{writer.ApplicationId}-{inputTopic}", inputTopic, [writer], keepsTimes);
+                    topic = GetOrAddTopic($"{writer.ApplicationId}-{inputTopic}", inputTopic, [writer], keepsTimes);
                 }
                 else
                 {
-                    topic = Find(inputTopic, inputTopic, upstream.WritersOf(inputTopic), keepsTimes && !source.ExtractsTimes);
+                    topic = GetOrAddTopic(inputTopic, inputTopic, upstream.WritersOf(inputTopic), keepsTimes && !source.ExtractsTimes);
                 }
 
                 if (topic is not null)

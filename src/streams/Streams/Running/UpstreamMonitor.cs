@@ -26,7 +26,7 @@ internal sealed class UpstreamMonitor(ApplicationSetup setup, Func<IEnumerable<W
         var times = new UpstreamTimes();
         while (true)
         {
-            var stalled = await HeldWatermark.NextAsync(watermarks, setup.Options, stopping);
+            var stalled = await HeldWatermark.WaitForStalledAsync(watermarks, setup.Options, stopping);
             if (stalled.Count == 0)
             {
                 continue;
@@ -34,11 +34,11 @@ internal sealed class UpstreamMonitor(ApplicationSetup setup, Func<IEnumerable<W
 
             // Find the time that the writers of each topic have reached.
             var graph = new UpstreamGraph(upstream, setup.ApplicationId);
-            var topics = upstream.Topics.Keys.ToDictionary(topic => topic, topic => graph.Add(topic, !ExtractsTimes(topic)));
+            var topics = upstream.Topics.Keys.ToDictionary(topic => topic, topic => graph.Add(topic, !HasTimestampExtractor(topic)));
             var inputs = graph.Topics.SelectMany(topic => topic.Inputs).ToLookup(input => input.ApplicationId, input => input.Topic.Name);
             probesByGroup = inputs.Select(group => group.Key).Append(setup.ApplicationId)
                 .ToDictionary(group => group, group => probesByGroup.GetValueOrDefault(group) ?? new UnreadRecords(consumer));
-            var (positions, ends) = await FetchAsync(graph, inputs, probesByGroup, stopping);
+            var (positions, ends) = await FetchPositionsAsync(graph, inputs, probesByGroup, stopping);
             var idleMs = stalled.Max(entry => entry.LatestMs);
             var reachedTimes = times.Advance(graph.Topics, input => positions[(input.ApplicationId, input.Topic.Name)], idleMs);
 
@@ -50,7 +50,7 @@ internal sealed class UpstreamMonitor(ApplicationSetup setup, Func<IEnumerable<W
                 .ToList();
             var ranges = backlogs.ToDictionary(
                 backlog => backlog.Held.Watermark.Partition, backlog => (backlog.Held.DoneOffset, backlog.EndOffset));
-            var drained = await probesByGroup[setup.ApplicationId].FindNoneAsync(ranges, stopping);
+            var drained = await probesByGroup[setup.ApplicationId].FindDrainedPartitionsAsync(ranges, stopping);
             var timedByRecords = backlogs.Where(backlog => upstream.Topics[backlog.Held.Watermark.Topic.Name]);
             var earliestUnread = await lookahead.FindEarliestAsync(timedByRecords, stopping);
 
@@ -70,11 +70,11 @@ internal sealed class UpstreamMonitor(ApplicationSetup setup, Func<IEnumerable<W
         }
     }
 
-    private bool ExtractsTimes(string topic) =>
+    private bool HasTimestampExtractor(string topic) =>
         setup.Topology.Nodes.OfType<SourceDefinition>().Any(source => source.ExtractsTimes && source.Topics.Contains(topic));
 
     /// <param name="inputs">The topics that each application reads.</param>
-    private async Task<(ILookup<(string ApplicationId, string Topic), UpstreamPosition> Positions, Dictionary<TopicPartition, long> Ends)> FetchAsync(
+    private async Task<(ILookup<(string ApplicationId, string Topic), UpstreamPosition> Positions, Dictionary<TopicPartition, long> Ends)> FetchPositionsAsync(
         UpstreamGraph graph, ILookup<string, string> inputs, Dictionary<string, UnreadRecords> probesByGroup, CancellationToken cancellation)
     {
         var committed = new Dictionary<string, IReadOnlyDictionary<TopicPartition, CommittedOffset>>();
@@ -90,7 +90,7 @@ internal sealed class UpstreamMonitor(ApplicationSetup setup, Func<IEnumerable<W
         {
             var ranges = ends.Where(end => inputs[group].Contains(end.Key.Topic))
                 .ToDictionary(end => end.Key, end => (From: offsets.GetValueOrDefault(end.Key).Offset, End: end.Value));
-            var drained = await probesByGroup[group].FindNoneAsync(ranges, cancellation);
+            var drained = await probesByGroup[group].FindDrainedPartitionsAsync(ranges, cancellation);
             foreach (var (partition, (from, end)) in ranges)
             {
                 var metadata = offsets.TryGetValue(partition, out var position) ? position.Metadata : "";

@@ -46,7 +46,7 @@ internal sealed class UpstreamTimes
 
             _watermarks[key] = watermark;
             watermark.Update(new WriterTimes(position.EndOffset, [times[input.Topic]]));
-            watermark.Follow(position.Offset);
+            watermark.ApplyReports(position.Offset);
             if (!input.KeepsTimes)
             {
                 return watermark.NextMs;
@@ -54,11 +54,11 @@ internal sealed class UpstreamTimes
 
             if (!input.Topic.IsWritten)
             {
-                return Math.Max(watermark.NextMs, TaskTimes.Reached(position.Metadata, null).ReachedMs);
+                return Math.Max(watermark.NextMs, TaskTimes.ReadReachedTimes(position.Metadata, null).ReachedMs);
             }
 
             // A task whose own watermark is behind may still hold back results of the records that it has committed.
-            var (reachedMs, latestMs) = TaskTimes.Reached(position.Metadata, input.LocalName);
+            var (reachedMs, latestMs) = TaskTimes.ReadReachedTimes(position.Metadata, input.LocalName);
             return reachedMs < latestMs ? Math.Min(watermark.NextMs, reachedMs) : watermark.NextMs;
         }
     }

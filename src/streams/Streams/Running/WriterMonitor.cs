@@ -28,26 +28,26 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
         var readerProbe = new UnreadRecords(consumer);
         while (true)
         {
-            var stalled = await HeldWatermark.NextAsync(watermarks, setup.Options, stopping);
+            var stalled = await HeldWatermark.WaitForStalledAsync(watermarks, setup.Options, stopping);
             if (stalled.Count == 0)
             {
                 continue;
             }
 
             var committed = await setup.Client.Admin.ListGroupOffsetsAsync(setup.ApplicationId, stopping);
-            var ends = await EndsAsync(stopping);
+            var ends = await FetchEndOffsetsAsync(stopping);
             var writerRanges = ends.ToDictionary(end => end.Key, end => (committed.GetValueOrDefault(end.Key).Offset, end.Value));
-            var drainedByWriters = await writerProbe.FindNoneAsync(writerRanges, stopping);
+            var drainedByWriters = await writerProbe.FindDrainedPartitionsAsync(writerRanges, stopping);
             var inputs = new Inputs(setup, committed, ends.Keys, drainedByWriters);
 
             stalled.RemoveAll(entry => !ends.ContainsKey(entry.Watermark.Partition));
             var readerRanges = stalled.DistinctBy(entry => entry.Watermark.Partition)
                 .ToDictionary(entry => entry.Watermark.Partition, entry => (entry.DoneOffset, ends[entry.Watermark.Partition]));
-            var drainedByReaders = await readerProbe.FindNoneAsync(readerRanges, stopping);
+            var drainedByReaders = await readerProbe.FindDrainedPartitionsAsync(readerRanges, stopping);
             foreach (var (watermark, latestMs, _) in stalled)
             {
                 var (doneOffset, end) = readerRanges[watermark.Partition];
-                var times = inputs.TimesOf(watermark.Topic).Select(timeMs => timeMs == Idle ? latestMs : timeMs);
+                var times = inputs.GetWriterTimes(watermark.Topic).Select(timeMs => timeMs == Idle ? latestMs : timeMs);
                 var appliesAtOffset = drainedByReaders.Contains(watermark.Partition) ? doneOffset : end;
                 watermark.Update(new WriterTimes(appliesAtOffset, [.. times]));
             }
@@ -55,10 +55,10 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
     }
 
     /// <summary>The end offsets of all timed topics and of the topics that feed them, as far as they exist.</summary>
-    private async Task<Dictionary<TopicPartition, long>> EndsAsync(CancellationToken cancellation)
+    private async Task<Dictionary<TopicPartition, long>> FetchEndOffsetsAsync(CancellationToken cancellation)
     {
         var admin = setup.Client.Admin;
-        var timedTopics = setup.TimedTopics.Select(topic => setup.Names.Of(topic.Name)).ToHashSet();
+        var timedTopics = setup.TimedTopics.Select(topic => setup.Names.ResolveTopic(topic.Name)).ToHashSet();
         var feeds = setup.TimedTopics.SelectMany(topic => topic.Feeds).ToList();
         IEnumerable<string> names;
         if (feeds.Exists(source => source.Pattern is not null))
@@ -68,7 +68,7 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
         }
         else
         {
-            names = feeds.SelectMany(source => source.Topics).Select(setup.Names.Of);
+            names = feeds.SelectMany(source => source.Topics).Select(setup.Names.ResolveTopic);
         }
 
         return await TopicEnds.FindAsync(setup, names.Union(timedTopics), timedTopics.Contains, cancellation);
@@ -80,32 +80,32 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
         ApplicationSetup setup, IReadOnlyDictionary<TopicPartition, CommittedOffset> committed, IEnumerable<TopicPartition> partitions,
         HashSet<TopicPartition> drained)
     {
-        private readonly Dictionary<int, long[]> _times = [];
+        private readonly Dictionary<int, long[]> _timesByTopic = [];
 
         /// <returns>The time of each writer, indexed by partition number; <see cref="Idle"/> for a writer without pending input.</returns>
-        public long[] TimesOf(TimedTopic topic)
+        public long[] GetWriterTimes(TimedTopic topic)
         {
-            if (!_times.TryGetValue(topic.Number, out var times))
+            if (!_timesByTopic.TryGetValue(topic.Number, out var times))
             {
                 var feeds = partitions.Where(partition => topic.Feeds.Any(source => source.Reads(partition.Topic, setup.Names)))
                     .ToLookup(partition => partition.Partition);
                 times = new long[Math.Max(1, feeds.Count)];
                 for (var writer = 0; writer < times.Length; writer++)
                 {
-                    times[writer] = feeds[writer].Select(TimeOf).DefaultIfEmpty(Idle).Min();
+                    times[writer] = feeds[writer].Select(GetInputTime).DefaultIfEmpty(Idle).Min();
                 }
 
-                _times[topic.Number] = times;
+                _timesByTopic[topic.Number] = times;
             }
 
             return times;
         }
 
-        private long TimeOf(TopicPartition partition)
+        private long GetInputTime(TopicPartition partition)
         {
-            var timedTopic = setup.TimedTopics.FirstOrDefault(topic => setup.Names.Of(topic.Name) == partition.Topic);
+            var timedTopic = setup.TimedTopics.FirstOrDefault(topic => setup.Names.ResolveTopic(topic.Name) == partition.Topic);
             var metadata = committed.TryGetValue(partition, out var position) ? position.Metadata : "";
-            var (reachedMs, latestMs) = TaskTimes.Reached(metadata, timedTopic?.Name);
+            var (reachedMs, latestMs) = TaskTimes.ReadReachedTimes(metadata, timedTopic?.Name);
             if (!drained.Contains(partition))
             {
                 return reachedMs;
@@ -117,7 +117,7 @@ internal sealed class WriterMonitor(ApplicationSetup setup, Func<IEnumerable<Wat
             }
 
             // A task in the middle of a chain has reached the time of its own writers, unless it still holds back results.
-            var upstreamMs = TimesOf(timedTopic).Min();
+            var upstreamMs = GetWriterTimes(timedTopic).Min();
             var holdsBackResults = reachedMs < latestMs;
             return holdsBackResults ? Math.Min(reachedMs, upstreamMs) : upstreamMs;
         }

@@ -73,7 +73,7 @@ internal sealed class MemoryBuffer : BufferEntries
     {
         lock (_lock)
         {
-            return Find(key)?.Value;
+            return FindEntry(key)?.Value;
         }
     }
 
@@ -81,7 +81,7 @@ internal sealed class MemoryBuffer : BufferEntries
     {
         lock (_lock)
         {
-            var entry = Find(key);
+            var entry = FindEntry(key);
             if (entry is null)
             {
                 entry = new Entry(key.ToArray(), timeMs);
@@ -100,7 +100,7 @@ internal sealed class MemoryBuffer : BufferEntries
     {
         lock (_lock)
         {
-            if (Find(key) is { } entry)
+            if (FindEntry(key) is { } entry)
             {
                 _sizeBytes -= entry.SizeBytes;
                 _byKey.Remove(entry.Key);
@@ -141,7 +141,7 @@ internal sealed class MemoryBuffer : BufferEntries
         return left.Key.AsSpan().SequenceCompareTo(right.Key);
     }
 
-    private Entry? Find(ReadOnlySpan<byte> key) => _byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out var entry) ? entry : null;
+    private Entry? FindEntry(ReadOnlySpan<byte> key) => _byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out var entry) ? entry : null;
 
     private sealed class Entry(byte[] key, long timeMs)
     {

@@ -31,22 +31,22 @@ internal sealed record BufferedChange(
     /// <summary>The header that names this format in the changelog.</summary>
     public static IReadOnlyList<KeyValuePair<string, byte[]?>> Version { get; } = [KeyValuePair.Create("v", (byte[]?)[3])];
 
-    private const int None = -1;
+    private const int NullLength = -1;
     private const int SameAsPrior = -2;
 
     /// <summary>What an entry counts for in <see cref="BufferConfig.MaxBytes"/>, as Kafka Streams reckons it.</summary>
-    public int SizeWith(int keyBytes)
+    public int EstimateSize(int keyBytes)
     {
         const int TimestampOffsetAndPartitionBytes = (2 * sizeof(long)) + sizeof(int);
         const int BufferTimeBytes = sizeof(long);
         var headerBytes = Headers.Sum(header => header.Key.Length + (header.Value?.Length ?? 0));
         var topicBytes = Source?.Partition.Topic.Length ?? 0;
-        var oldBytes = HasOldOfItsOwn ? Old!.Length : 0;
+        var oldBytes = HasDistinctOldValue ? Old!.Length : 0;
         var valueBytes = (Prior?.Length ?? 0) + oldBytes + (New?.Length ?? 0);
         return BufferTimeBytes + keyBytes + TimestampOffsetAndPartitionBytes + topicBytes + headerBytes + valueBytes;
     }
 
-    private bool HasOldOfItsOwn => Old is not null && !IsPriorValue(Old);
+    private bool HasDistinctOldValue => Old is not null && !IsPriorValue(Old);
 
     public byte[] Write(long leavesAtMs)
     {
@@ -63,7 +63,7 @@ internal sealed record BufferedChange(
         }
 
         WriteBytes(writer, Prior);
-        if (Old is null || HasOldOfItsOwn)
+        if (Old is null || HasDistinctOldValue)
         {
             WriteBytes(writer, Old);
         }
@@ -115,21 +115,21 @@ internal sealed record BufferedChange(
 
     private static void WriteBytes(ArrayBufferWriter<byte> writer, byte[]? bytes)
     {
-        WriteNumber(writer, bytes?.Length ?? None);
+        WriteNumber(writer, bytes?.Length ?? NullLength);
         writer.Write(bytes);
     }
 
-    private static long ReadLong(ref ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadInt64BigEndian(Take(ref bytes, sizeof(long)));
+    private static long ReadLong(ref ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadInt64BigEndian(ConsumeBytes(ref bytes, sizeof(long)));
 
-    private static int ReadInt(ref ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadInt32BigEndian(Take(ref bytes, sizeof(int)));
+    private static int ReadInt(ref ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadInt32BigEndian(ConsumeBytes(ref bytes, sizeof(int)));
 
-    private static string ReadText(ref ReadOnlySpan<byte> bytes) => Encoding.UTF8.GetString(Take(ref bytes, ReadInt(ref bytes)));
+    private static string ReadText(ref ReadOnlySpan<byte> bytes) => Encoding.UTF8.GetString(ConsumeBytes(ref bytes, ReadInt(ref bytes)));
 
     private static byte[]? ReadBytes(ref ReadOnlySpan<byte> bytes) => ReadBytes(ref bytes, ReadInt(ref bytes));
 
-    private static byte[]? ReadBytes(ref ReadOnlySpan<byte> bytes, int length) => length == None ? null : Take(ref bytes, length).ToArray();
+    private static byte[]? ReadBytes(ref ReadOnlySpan<byte> bytes, int length) => length == NullLength ? null : ConsumeBytes(ref bytes, length).ToArray();
 
-    private static ReadOnlySpan<byte> Take(ref ReadOnlySpan<byte> bytes, int length)
+    private static ReadOnlySpan<byte> ConsumeBytes(ref ReadOnlySpan<byte> bytes, int length)
     {
         if (length < 0 || length > bytes.Length)
         {

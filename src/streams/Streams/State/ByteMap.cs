@@ -107,7 +107,7 @@ internal sealed class MemoryMap : ByteMap
     {
         lock (_lock)
         {
-            Size?.Add(StoreSize.Of(key, value) - SizeOf(key));
+            Size?.Add(StoreSize.EstimateEntryBytes(key, value) - GetStoredSize(key));
             _entries.Put(key, value);
         }
     }
@@ -116,7 +116,7 @@ internal sealed class MemoryMap : ByteMap
     {
         lock (_lock)
         {
-            Size?.Add(-SizeOf(key));
+            Size?.Add(-GetStoredSize(key));
             _entries.Remove(key);
         }
     }
@@ -126,14 +126,14 @@ internal sealed class MemoryMap : ByteMap
         List<KeyValuePair<byte[], byte[]>> found;
         lock (_lock)
         {
-            found = [.. Between(from, to)];
+            found = [.. GetUnsortedRange(from, to)];
         }
 
         found.Sort(static (left, right) => left.Key.AsSpan().SequenceCompareTo(right.Key));
         return found;
     }
 
-    public override void Save(StateWriter writer) => Save(writer, _entries.Count, Between(null, null));
+    public override void Save(StateWriter writer) => Save(writer, _entries.Count, GetUnsortedRange(null, null));
 
     public override void Close()
     {
@@ -144,10 +144,10 @@ internal sealed class MemoryMap : ByteMap
         }
     }
 
-    private long SizeOf(ReadOnlySpan<byte> key) => _entries.TryGet(key, out var entry) ? StoreSize.Of(key, entry.Value) : 0;
+    private long GetStoredSize(ReadOnlySpan<byte> key) => _entries.TryGet(key, out var entry) ? StoreSize.EstimateEntryBytes(key, entry.Value) : 0;
 
-    private IEnumerable<KeyValuePair<byte[], byte[]>> Between(byte[]? from, byte[]? to) =>
-        _entries.Between(from, to).Select(entry => KeyValuePair.Create(entry.Key, entry.Value!));
+    private IEnumerable<KeyValuePair<byte[], byte[]>> GetUnsortedRange(byte[]? from, byte[]? to) =>
+        _entries.GetUnsortedRange(from, to).Select(entry => KeyValuePair.Create(entry.Key, entry.Value!));
 }
 
 /// <summary>Keys are equal when their bytes are, as for brokers.</summary>

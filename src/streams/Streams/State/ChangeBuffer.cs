@@ -33,15 +33,15 @@ internal sealed class ChangeBuffer
     }
 
     /// <summary>A key's change, with bytes that stay valid; null if it has none.</summary>
-    public LoggedChange? Copy(ReadOnlySpan<byte> key)
+    public LoggedChange? CopyChange(ReadOnlySpan<byte> key)
     {
         if (!_entries.TryGet(key, out var entry))
         {
             return null;
         }
 
-        var change = Read(entry);
-        return entry.HasValue ? Copy(change) : change;
+        var change = ReadChange(entry);
+        return entry.HasValue ? CopyValue(change) : change;
     }
 
     /// <param name="isKept">Whether the value's bytes stay unchanged after the call, so that the buffer can share them with the store.</param>
@@ -50,20 +50,20 @@ internal sealed class ChangeBuffer
         var maxPackedBytes = isKept ? PackedEntries.SmallValueBytes : MaxPackedBytes;
         if (change.Value is { } value && value.Length <= maxPackedBytes && change.Headers.Count == 0)
         {
-            var packed = Reserve(key, sizeof(long) + value.Length).Value;
+            var packed = ReserveEntry(key, sizeof(long) + value.Length).Value;
             MemoryMarshal.Write(packed, change.TimestampMs);
             value.Span.CopyTo(packed[sizeof(long)..]);
             return;
         }
 
         // Allocate first: a task may still commit after a lack of memory, so an entry must never be without its change.
-        var owned = isKept ? change : Copy(change);
+        var owned = isKept ? change : CopyValue(change);
         if (_unpacked.Count == _unpacked.Capacity)
         {
             _unpacked.EnsureCapacity((2 * _unpacked.Count) + 1);
         }
 
-        _unpacked.Add(Reserve(key, PackedEntry.NoValue).Tag, owned);
+        _unpacked.Add(ReserveEntry(key, PackedEntry.NoValue).Tag, owned);
         _unpackedBytes += owned.Value?.Length ?? 0;
     }
 
@@ -78,12 +78,12 @@ internal sealed class ChangeBuffer
     }
 
     /// <summary>The changes in the order of each key's first change.</summary>
-    public IEnumerable<(ReadOnlyMemory<byte> Key, LoggedChange Change)> InOrder()
+    public IEnumerable<(ReadOnlyMemory<byte> Key, LoggedChange Change)> EnumerateInOrder()
     {
         var entries = IsInOrder() ? _entries.All : _entries.All.OrderBy(entry => entry.Tag);
         foreach (var entry in entries)
         {
-            yield return (entry.KeyMemory, Read(entry));
+            yield return (entry.KeyMemory, ReadChange(entry));
         }
     }
 
@@ -95,7 +95,7 @@ internal sealed class ChangeBuffer
         _lastRank = 0;
     }
 
-    private static LoggedChange Copy(in LoggedChange change) => change.Value is { } value ? change with { Value = value.ToArray() } : change;
+    private static LoggedChange CopyValue(in LoggedChange change) => change.Value is { } value ? change with { Value = value.ToArray() } : change;
 
     /// <summary>Entries move only when their size changes, so counts and the records of joins need no sorting.</summary>
     private bool IsInOrder()
@@ -114,7 +114,7 @@ internal sealed class ChangeBuffer
         return true;
     }
 
-    private LoggedChange Read(PackedEntry entry)
+    private LoggedChange ReadChange(PackedEntry entry)
     {
         if (!entry.HasValue)
         {
@@ -125,7 +125,7 @@ internal sealed class ChangeBuffer
         return new(entry.ValueMemory[sizeof(long)..], timestampMs, []);
     }
 
-    private PackedEntry Reserve(ReadOnlySpan<byte> key, int valueLength)
+    private PackedEntry ReserveEntry(ReadOnlySpan<byte> key, int valueLength)
     {
         var entry = _entries.Reserve(key, valueLength);
         if (entry.Tag == 0)

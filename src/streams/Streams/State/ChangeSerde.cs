@@ -15,27 +15,27 @@ namespace Milena.Streams;
 /// </remarks>
 internal sealed class ChangeSerde<T>(ISerde<T> values) : ISerde<Change<T>>
 {
-    private const byte Old = 0;
-    private const byte New = 1;
-    private const byte Both = 2;
+    private const byte OldOnly = 0;
+    private const byte NewOnly = 1;
+    private const byte NewAndOld = 2;
 
     private readonly SerdeBytes<T> _values = new(values, "", isKey: false);
 
     public void Write(Change<T> value, IBufferWriter<byte> destination)
     {
-        var content = Old;
+        var content = OldOnly;
         if (value.New.Has && value.Old.Has)
         {
             using var bytes = _values.Write(value.New.Value);
             BinaryPrimitives.WriteInt32BigEndian(destination.GetSpan(sizeof(int)), bytes.Span.Length);
             destination.Advance(sizeof(int));
             destination.Write(bytes.Span);
-            content = Both;
+            content = NewAndOld;
         }
         else if (value.New.Has)
         {
             _values.WriteTo(value.New.Value, destination);
-            content = New;
+            content = NewOnly;
         }
 
         if (value.Old.Has)
@@ -51,11 +51,11 @@ internal sealed class ChangeSerde<T>(ISerde<T> values) : ISerde<Change<T>>
         var data = bytes[..^1];
         switch (bytes[^1])
         {
-            case Old:
+            case OldOnly:
                 return new Change<T>(default, new Maybe<T>(_values.Read(data)));
-            case New:
+            case NewOnly:
                 return new Change<T>(new Maybe<T>(_values.Read(data)), default);
-            case Both:
+            case NewAndOld:
                 var length = BinaryPrimitives.ReadInt32BigEndian(data);
                 var newValue = _values.Read(data.Slice(sizeof(int), length));
                 var oldValue = _values.Read(data[(sizeof(int) + length)..]);

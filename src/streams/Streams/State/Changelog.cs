@@ -21,21 +21,21 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
     /// <summary>The space for deferred changes, unless the buffer is larger.</summary>
     private const long MinDeferredBytes = 1 << 20;
 
-    private readonly ChangeBuffer _waiting = new();
+    private readonly ChangeBuffer _buffer = new();
 
-    /// <summary>What the changes since <see cref="Keep"/> have replaced in the buffer. Their keys are in <see cref="_undoKeys"/>.</summary>
-    private readonly List<(Range Key, LoggedChange? Before)> _undo = [];
+    /// <summary>What the changes since <see cref="ClearUndoLog"/> have replaced in the buffer. Their keys are in <see cref="_undoKeys"/>.</summary>
+    private readonly List<(Range Key, LoggedChange? Before)> _undoLog = [];
     private readonly ArrayBufferWriter<byte> _undoKeys = new();
     private readonly List<(byte[] Key, ReadOnlyMemory<byte>? Value, long TimestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers)>
         _deferred = [];
     private long _deferredBytes;
 
     /// <summary>The cached headers for a limit. They are created again only when the limit changes.</summary>
-    private (long LimitMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers) _reported = (long.MaxValue, []);
+    private (long LimitMs, IReadOnlyList<KeyValuePair<string, byte[]?>> Headers) _cachedLimitHeaders = (long.MaxValue, []);
 
     public string Topic => topic;
 
-    /// <summary>The value last passed to <see cref="ExpiringStore.Limit"/>. Each written record carries it in a header.</summary>
+    /// <summary>The value last passed to <see cref="ExpiringStore.SetExpiryLimit"/>. Each written record carries it in a header.</summary>
     public long LimitMs { get; set; } = long.MaxValue;
 
     /// <summary>Whether the buffered changes exceed the limit.</summary>
@@ -43,7 +43,7 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
     {
         get
         {
-            var isBufferFull = maxWaitingBytes > 0 && _waiting.Bytes > maxWaitingBytes;
+            var isBufferFull = maxWaitingBytes > 0 && _buffer.Bytes > maxWaitingBytes;
             return isBufferFull || _deferredBytes > Math.Max(maxWaitingBytes, MinDeferredBytes);
         }
     }
@@ -52,7 +52,7 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
     public long Written { get; private set; }
 
     /// <summary>Whether anything waits.</summary>
-    public bool HasChanges => _waiting.Count > 0 || _deferred.Count > 0;
+    public bool HasChanges => _buffer.Count > 0 || _deferred.Count > 0;
 
     /// <summary>Gives a store a record of its changelog, whose value <see cref="HeadroomBytes"/> has read.</summary>
     public static void Restore(IManagedStore store, ConsumedRecord<byte[], byte[]> record)
@@ -70,7 +70,7 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
     {
         if (store is ExpiringStore expiring)
         {
-            RestoreLimit(expiring, RecordHeaders.Of(record));
+            RestoreLimit(expiring, RecordHeaders.CopyFrom(record));
         }
 
         if (record.HasValue)
@@ -97,46 +97,46 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
             return;
         }
 
-        Buffer(key.Span, new LoggedChange(value, timestampMs, headers ?? []), isKept);
+        BufferChange(key.Span, new LoggedChange(value, timestampMs, headers ?? []), isKept);
     }
 
     /// <summary>Writes a change past the buffer, so that a later change of the same key cannot replace it.</summary>
-    public void WriteEach(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs)
+    public void WriteUnbuffered(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs)
     {
         // Drop a buffered change of this key: it is older, and must not be written after this one.
-        _waiting.Remove(key.Span);
+        _buffer.Remove(key.Span);
         LogOrDefer(key, value, timestampMs, []);
     }
 
     /// <summary>Buffers a change, so that it is the key's last changelog record at the next commit.</summary>
     /// <param name="value">Its bytes stay as they are after the call.</param>
     public void WriteLast(ReadOnlySpan<byte> key, ReadOnlyMemory<byte>? value, long timestampMs) =>
-        Buffer(key, new LoggedChange(value, timestampMs, []), isKept: true);
+        BufferChange(key, new LoggedChange(value, timestampMs, []), isKept: true);
 
     /// <summary>Makes the changes so far final: <see cref="Undo"/> does not take them back.</summary>
-    public void Keep()
+    public void ClearUndoLog()
     {
-        _undo.Clear();
+        _undoLog.Clear();
         _undoKeys.ResetWrittenCount();
     }
 
-    /// <summary>Takes the buffered changes since <see cref="Keep"/> back. The store still has them, so it must be discarded.</summary>
+    /// <summary>Takes the buffered changes since <see cref="ClearUndoLog"/> back. The store still has them, so it must be discarded.</summary>
     public void Undo()
     {
-        foreach (var (range, before) in Enumerable.Reverse(_undo))
+        foreach (var (range, before) in Enumerable.Reverse(_undoLog))
         {
             var key = _undoKeys.WrittenSpan[range];
             if (before is { } earlier)
             {
-                _waiting.Put(key, earlier, isKept: true);
+                _buffer.Put(key, earlier, isKept: true);
             }
             else
             {
-                _waiting.Remove(key);
+                _buffer.Remove(key);
             }
         }
 
-        Keep();
+        ClearUndoLog();
     }
 
     /// <summary>Writes what waits.</summary>
@@ -145,16 +145,16 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
         // A buffered change is later than all deferred ones of its key.
         foreach (var (key, value, timestampMs, headers) in _deferred)
         {
-            Log(key, value, timestampMs, headers);
+            SendRecord(key, value, timestampMs, headers);
         }
 
-        foreach (var (key, (value, timestampMs, headers)) in _waiting.InOrder())
+        foreach (var (key, (value, timestampMs, headers)) in _buffer.EnumerateInOrder())
         {
-            Log(key, value, timestampMs, WithLimit(headers));
+            SendRecord(key, value, timestampMs, ApplyLimitHeader(headers));
         }
 
         _deferred.Clear();
-        _waiting.Clear();
+        _buffer.Clear();
         _deferredBytes = 0;
     }
 
@@ -162,19 +162,19 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
     {
         var limit = headers.Count == 0 ? null : headers.FirstOrDefault(header => header.Key == LimitHeader).Value;
         var limitMs = limit is { Length: sizeof(long) } ? BinaryPrimitives.ReadInt64BigEndian(limit) : long.MaxValue;
-        store.Limit(limitMs);
+        store.SetExpiryLimit(limitMs);
     }
 
-    private void Buffer(ReadOnlySpan<byte> key, in LoggedChange change, bool isKept)
+    private void BufferChange(ReadOnlySpan<byte> key, in LoggedChange change, bool isKept)
     {
         if (canUndo)
         {
             var start = _undoKeys.WrittenCount;
             _undoKeys.Write(key);
-            _undo.Add((start.._undoKeys.WrittenCount, _waiting.Copy(key)));
+            _undoLog.Add((start.._undoKeys.WrittenCount, _buffer.CopyChange(key)));
         }
 
-        _waiting.Put(key, change, isKept);
+        _buffer.Put(key, change, isKept);
     }
 
     private void LogOrDefer(
@@ -182,35 +182,35 @@ internal sealed class Changelog(IOutput output, string topic, int partition, lon
     {
         if (!defersAll)
         {
-            Log(key, value, timestampMs, WithLimit(headers));
+            SendRecord(key, value, timestampMs, ApplyLimitHeader(headers));
             return;
         }
 
-        _deferred.Add((key.ToArray(), value?.ToArray().AsMemory(), timestampMs, WithLimit(headers)));
+        _deferred.Add((key.ToArray(), value?.ToArray().AsMemory(), timestampMs, ApplyLimitHeader(headers)));
         _deferredBytes += StateMemory.EntryBytes + key.Length + (value?.Length ?? 0);
     }
 
-    private void Log(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    private void SendRecord(ReadOnlyMemory<byte> key, ReadOnlyMemory<byte>? value, long timestampMs, IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         Written++;
         output.Log(topic, partition, key, value, timestampMs, headers);
     }
 
     /// <param name="headers">Replaced by the limit header if there is a limit. Stores with a limit have no headers of their own.</param>
-    private IReadOnlyList<KeyValuePair<string, byte[]?>> WithLimit(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
+    private IReadOnlyList<KeyValuePair<string, byte[]?>> ApplyLimitHeader(IReadOnlyList<KeyValuePair<string, byte[]?>> headers)
     {
         if (LimitMs == long.MaxValue)
         {
             return headers;
         }
 
-        if (LimitMs != _reported.LimitMs)
+        if (LimitMs != _cachedLimitHeaders.LimitMs)
         {
             var limit = new byte[sizeof(long)];
             BinaryPrimitives.WriteInt64BigEndian(limit, LimitMs);
-            _reported = (LimitMs, [new(LimitHeader, limit)]);
+            _cachedLimitHeaders = (LimitMs, [new(LimitHeader, limit)]);
         }
 
-        return _reported.Headers;
+        return _cachedLimitHeaders.Headers;
     }
 }

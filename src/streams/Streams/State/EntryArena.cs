@@ -18,15 +18,15 @@ internal sealed class EntryArena
     private const int MaxArrayBytes = PackedEntry.Alignment << StartBits;
     private const int MaxArrays = 1 << (32 - StartBits);
 
-    private readonly Stack<int> _unused = [];
-    private readonly Queue<int> _sparse = [];
+    private readonly Stack<int> _freeChunkNumbers = [];
+    private readonly Queue<int> _sparseChunkNumbers = [];
     private Chunk[] _chunks = [new([])];
-    private int _count = 1;
-    private int _current;
+    private int _chunkCount = 1;
+    private int _currentChunk;
     private long _liveBytes;
 
     /// <summary>Whether a third of some full array is freed entries. Its other entries should be moved before <see cref="ReleaseSparse"/>.</summary>
-    public bool HasSparse => _sparse.Count > 0;
+    public bool HasSparse => _sparseChunkNumbers.Count > 0;
 
     public PackedEntry this[uint position] =>
         new(_chunks[position >> StartBits].Array, (int)(position & StartMask) * PackedEntry.Alignment);
@@ -34,13 +34,13 @@ internal sealed class EntryArena
     /// <exception cref="StreamsException">All positions are taken.</exception>
     public uint Allocate(int size)
     {
-        if (size > _chunks[_current].Array.Length - _chunks[_current].UsedBytes)
+        if (size > _chunks[_currentChunk].Array.Length - _chunks[_currentChunk].UsedBytes)
         {
             AddArray(size);
         }
 
-        ref var chunk = ref _chunks[_current];
-        var position = PositionOf(_current, chunk.UsedBytes);
+        ref var chunk = ref _chunks[_currentChunk];
+        var position = EncodePosition(_currentChunk, chunk.UsedBytes);
         chunk.UsedBytes += size;
         _liveBytes += size;
         return position;
@@ -57,34 +57,34 @@ internal sealed class EntryArena
     }
 
     /// <summary>The positions of all entries. They are in the order of their allocation unless an array has been released.</summary>
-    public IEnumerable<uint> Positions() => Positions(1, _count);
+    public IEnumerable<uint> EnumeratePositions() => EnumeratePositions(1, _chunkCount);
 
     /// <summary>The positions of the entries in the first sparse array.</summary>
-    public IEnumerable<uint> SparsePositions() => Positions(_sparse.Peek(), _sparse.Peek() + 1);
+    public IEnumerable<uint> EnumerateSparsePositions() => EnumeratePositions(_sparseChunkNumbers.Peek(), _sparseChunkNumbers.Peek() + 1);
 
     public void ReleaseSparse()
     {
-        _unused.Push(_sparse.Peek());
-        Release(_sparse.Dequeue());
+        _freeChunkNumbers.Push(_sparseChunkNumbers.Peek());
+        ReleaseChunk(_sparseChunkNumbers.Dequeue());
     }
 
     public void Clear()
     {
-        while (_count > 1)
+        while (_chunkCount > 1)
         {
-            _count--;
-            Release(_count);
+            _chunkCount--;
+            ReleaseChunk(_chunkCount);
         }
 
-        _unused.Clear();
-        _sparse.Clear();
-        _current = 0;
+        _freeChunkNumbers.Clear();
+        _sparseChunkNumbers.Clear();
+        _currentChunk = 0;
         _liveBytes = 0;
     }
 
-    private static uint PositionOf(int number, int start) => ((uint)number << StartBits) | ((uint)start / PackedEntry.Alignment);
+    private static uint EncodePosition(int number, int start) => ((uint)number << StartBits) | ((uint)start / PackedEntry.Alignment);
 
-    private IEnumerable<uint> Positions(int first, int end)
+    private IEnumerable<uint> EnumeratePositions(int first, int end)
     {
         for (var number = first; number < end; number++)
         {
@@ -93,7 +93,7 @@ internal sealed class EntryArena
                 var entry = new PackedEntry(_chunks[number].Array, start);
                 if (!entry.IsFree)
                 {
-                    yield return PositionOf(number, start);
+                    yield return EncodePosition(number, start);
                 }
 
                 start += entry.Size;
@@ -103,29 +103,29 @@ internal sealed class EntryArena
 
     private void AddArray(int size)
     {
-        if (_unused.Count == 0 && _count == _chunks.Length)
+        if (_freeChunkNumbers.Count == 0 && _chunkCount == _chunks.Length)
         {
-            if (_count == MaxArrays)
+            if (_chunkCount == MaxArrays)
             {
                 throw new StreamsException("One partition of a state store cannot keep more than 32 GiB in memory. Use more partitions, or a disk.");
             }
 
-            Array.Resize(ref _chunks, 2 * _count);
+            Array.Resize(ref _chunks, 2 * _chunkCount);
         }
 
         var array = AllocateArray(size);
-        var fullChunk = _current;
-        if (_unused.Count > 0)
+        var fullChunk = _currentChunk;
+        if (_freeChunkNumbers.Count > 0)
         {
-            _current = _unused.Pop();
+            _currentChunk = _freeChunkNumbers.Pop();
         }
         else
         {
-            _current = _count;
-            _count++;
+            _currentChunk = _chunkCount;
+            _chunkCount++;
         }
 
-        _chunks[_current] = new Chunk(array);
+        _chunks[_currentChunk] = new Chunk(array);
         QueueIfSparse(fullChunk);
     }
 
@@ -144,14 +144,14 @@ internal sealed class EntryArena
     private void QueueIfSparse(int number)
     {
         ref var chunk = ref _chunks[number];
-        if (number != _current && !chunk.IsSparse && chunk.FreedBytes > chunk.UsedBytes / 3)
+        if (number != _currentChunk && !chunk.IsSparse && chunk.FreedBytes > chunk.UsedBytes / 3)
         {
-            _sparse.Enqueue(number);
+            _sparseChunkNumbers.Enqueue(number);
             chunk.IsSparse = true;
         }
     }
 
-    private void Release(int number)
+    private void ReleaseChunk(int number)
     {
         var array = _chunks[number].Array;
         _chunks[number] = new Chunk([]);

@@ -24,22 +24,22 @@ internal abstract class ExpiringStore(WindowEntries entries, Changelog? changelo
     /// started again from zero.
     /// </remarks>
     /// <param name="committedMs">The time of the task at that commit.</param>
-    public long ExpiredBeforeMs(long committedMs) => entries.ReachedMs > committedMs ? entries.FirstMs : long.MinValue;
+    public long GetExpiredBeforeMs(long committedMs) => entries.ReachedMs > committedMs ? entries.FirstMs : long.MinValue;
 
     /// <summary>The time of the earliest entries that the current record may see.</summary>
     /// <remarks>
     /// Earlier entries are kept only for slower writers. In live processing they would have expired, so a late record must not find
     /// them in a replay either.
     /// </remarks>
-    public long FirstFor(Watermarks watermarks) => entries.FirstAt(watermarks.LateLimitMs);
+    public long GetFirstVisibleMs(Watermarks watermarks) => entries.GetFirstMsAt(watermarks.LateLimitMs);
 
     /// <summary>
     /// Keeps entries from expiring by a time later than this. The limit is written to the changelog, so that a restored store keeps the same entries.
     /// </summary>
     /// <param name="timeMs"><see cref="long.MaxValue"/> for no limit.</param>
-    public void Limit(long timeMs)
+    public void SetExpiryLimit(long timeMs)
     {
-        entries.Limit(timeMs);
+        entries.SetExpiryLimit(timeMs);
         changelog?.LimitMs = timeMs;
     }
 

@@ -28,7 +28,7 @@ internal sealed class Generation<T, TFormat>
     {
         if (_small.TryGet(key, out var packed))
         {
-            cached = Read(packed);
+            cached = ReadPackedValue(packed);
             return true;
         }
 
@@ -76,11 +76,11 @@ internal sealed class Generation<T, TFormat>
     }
 
     /// <summary>The entries between two keys, both included, in no particular order.</summary>
-    public IEnumerable<KeyValuePair<byte[], T?>> Between(byte[]? from, byte[]? to)
+    public IEnumerable<KeyValuePair<byte[], T?>> GetUnsortedRange(byte[]? from, byte[]? to)
     {
         var small = _small.All
             .Where(entry => ByteOrder.IsWithin(entry.Key, from, to))
-            .Select(entry => KeyValuePair.Create(entry.Key.ToArray(), Read(entry).Value));
+            .Select(entry => KeyValuePair.Create(entry.Key.ToArray(), ReadPackedValue(entry).Value));
         var large = _large.Dictionary
             .Where(entry => ByteOrder.IsWithin(entry.Key, from, to))
             .Select(entry => KeyValuePair.Create(entry.Key, entry.Value.Cached.Value));
@@ -96,7 +96,7 @@ internal sealed class Generation<T, TFormat>
     }
 
     /// <summary>The changes that the disk lacks and that a newer generation does not replace, as sorted runs with distinct keys.</summary>
-    public IEnumerable<IReadOnlyCollection<KeyValuePair<byte[], byte[]?>>> Changes(Generation<T, TFormat>? newer, bool withRemovals)
+    public IEnumerable<IReadOnlyCollection<KeyValuePair<byte[], byte[]?>>> GetUnwrittenChanges(Generation<T, TFormat>? newer, bool withRemovals)
     {
         bool NeedsWrite(PackedEntry entry)
         {
@@ -126,7 +126,7 @@ internal sealed class Generation<T, TFormat>
     private static bool IsReplaced(ReadOnlySpan<byte> key, Generation<T, TFormat>? newer) =>
         newer is not null && newer.Contains(key);
 
-    private static CachedValue<T> Read(PackedEntry entry)
+    private static CachedValue<T> ReadPackedValue(PackedEntry entry)
     {
         var value = entry.HasValue ? TFormat.Read(entry.Value.ToArray()) : null;
         return new(value, IsWritten: entry.Tag == WrittenTag);

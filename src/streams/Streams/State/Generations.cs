@@ -134,7 +134,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
         IEnumerable<KeyValuePair<byte[], byte[]>> onDisk = [];
         lock (_lock)
         {
-            foreach (var (key, value) in _old.Between(from, to).Concat(_young.Between(from, to)))
+            foreach (var (key, value) in _old.GetUnsortedRange(from, to).Concat(_young.GetUnsortedRange(from, to)))
             {
                 inMemory[key] = value;
             }
@@ -143,20 +143,20 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
             {
                 // Start the enumeration under the lock, because its first step takes the snapshot of the disk.
                 var scan = isBack ? _disk.ScanBack(from, to) : _disk.Scan(from, to);
-                onDisk = Begun(scan.GetEnumerator());
+                onDisk = StartEagerly(scan.GetEnumerator());
             }
         }
 
-        return Merge(inMemory, onDisk);
+        return MergeSorted(inMemory, onDisk);
     }
 
     /// <summary>Writes all that lies in memory to the disk.</summary>
-    public void Leave()
+    public void SpillAll()
     {
         lock (_lock)
         {
-            Write(_old, newer: _young);
-            Write(_young, newer: null);
+            WriteToDisk(_old, newer: _young);
+            WriteToDisk(_young, newer: null);
             ClearMemory();
         }
     }
@@ -167,8 +167,8 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
         lock (_lock)
         {
             // Older entries in memory would hide these changes.
-            Leave();
-            Write(changes, newer: null, minBulkChanges: 0);
+            SpillAll();
+            WriteToDisk(changes, newer: null, minBulkChanges: 0);
         }
     }
 
@@ -189,7 +189,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
             }
             else
             {
-                foreach (var (key, value) in changes.Between(null, null))
+                foreach (var (key, value) in changes.GetUnsortedRange(null, null))
                 {
                     Put(key, value, isWritten: false);
                 }
@@ -208,14 +208,14 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
             if (_disk is not null || isWorthSpilling)
             {
                 // The next start then only opens the files, however many entries were in memory.
-                Leave();
+                SpillAll();
             }
 
             writer.WriteMap(_disk);
             _disk?.Dispose();
             _disk = null;
-            var onlyInOld = _old.Between(null, null).Where(entry => !_young.Contains(entry.Key));
-            foreach (var (key, value) in onlyInOld.Concat(_young.Between(null, null)))
+            var onlyInOld = _old.GetUnsortedRange(null, null).Where(entry => !_young.Contains(entry.Key));
+            foreach (var (key, value) in onlyInOld.Concat(_young.GetUnsortedRange(null, null)))
             {
                 writer.WriteBytes(key);
                 writer.WriteBytes(value is null ? null : TFormat.Write(value));
@@ -249,7 +249,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
         }
     }
 
-    private static IEnumerable<KeyValuePair<byte[], byte[]>> Begun(IEnumerator<KeyValuePair<byte[], byte[]>> entries)
+    private static IEnumerable<KeyValuePair<byte[], byte[]>> StartEagerly(IEnumerator<KeyValuePair<byte[], byte[]>> entries)
     {
         var hasNext = entries.MoveNext();
         return EnumerateRemaining();
@@ -267,7 +267,7 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
     }
 
     /// <summary>Merges both in key order. If both have a key, the entry in memory wins.</summary>
-    private static IEnumerable<KeyValuePair<byte[], T>> Merge(SortedDictionary<byte[], T?> inMemory, IEnumerable<KeyValuePair<byte[], byte[]>> onDisk)
+    private static IEnumerable<KeyValuePair<byte[], T>> MergeSorted(SortedDictionary<byte[], T?> inMemory, IEnumerable<KeyValuePair<byte[], byte[]>> onDisk)
     {
         using var memoryEntries = inMemory.GetEnumerator();
         var hasMemoryEntry = memoryEntries.MoveNext();
@@ -315,17 +315,17 @@ internal sealed class Generations<T, TFormat>(string name, StateMemory memory)
         memory.Add(_young.Bytes - bytesBefore);
         if (memory.IsFull && _young.Bytes >= memory.MinSpillBytes)
         {
-            Write(_old, newer: _young);
+            WriteToDisk(_old, newer: _young);
             memory.Add(-_old.Bytes);
             _old.Clear(willRefill: true);
             (_old, _young) = (_young, _old);
         }
     }
 
-    private void Write(Generation<T, TFormat> generation, Generation<T, TFormat>? newer, int minBulkChanges = MinBulkChanges)
+    private void WriteToDisk(Generation<T, TFormat> generation, Generation<T, TFormat>? newer, int minBulkChanges = MinBulkChanges)
     {
         // Removals need not be written while nothing is on disk.
-        foreach (var changes in generation.Changes(newer, withRemovals: _disk is not null).Where(changes => changes.Count > 0))
+        foreach (var changes in generation.GetUnwrittenChanges(newer, withRemovals: _disk is not null).Where(changes => changes.Count > 0))
         {
             _disk ??= memory.OpenDisk(name);
             if (changes.Count >= minBulkChanges)

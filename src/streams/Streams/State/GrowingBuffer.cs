@@ -14,42 +14,42 @@ namespace Milena.Streams;
 /// </remarks>
 internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEntries
 {
-    private const byte ByKey = (byte)'k';
-    private const byte ByTime = (byte)'t';
-    private const int KeyAt = 1 + sizeof(long);
-    private const int ValueAt = sizeof(long) + sizeof(int);
+    private const byte DataPrefix = (byte)'k';
+    private const byte IndexPrefix = (byte)'t';
+    private const int KeyPosition = 1 + sizeof(long);
+    private const int ValuePosition = sizeof(long) + sizeof(int);
 
     /// <summary>The most index keys that one scan of the disk reads.</summary>
     private const int ReadAhead = 1024;
 
-    private readonly MemoryBuffer _young = new();
+    private readonly MemoryBuffer _inMemory = new();
 
     /// <summary>A cache of the first index keys on the disk.</summary>
-    private readonly SortedSet<byte[]> _next = new(ByteOrder.Instance);
+    private readonly SortedSet<byte[]> _lowestIndexKeys = new(ByteOrder.Instance);
 
     /// <summary>The disk has no lower index key. Scans begin here, to skip the tombstones of all earlier entries.</summary>
-    private byte[] _from = [ByTime];
+    private byte[] _indexScanStart = [IndexPrefix];
     private IDiskMap? _disk;
     private long _diskCount;
     private long _diskBytes;
 
     /// <summary>How many bytes count as used memory.</summary>
-    private long _counted;
+    private long _accountedBytes;
 
-    public override long Count => _young.Count + _diskCount;
+    public override long Count => _inMemory.Count + _diskCount;
 
-    public override long SizeBytes => _young.SizeBytes + _diskBytes;
+    public override long SizeBytes => _inMemory.SizeBytes + _diskBytes;
 
     public override long? FirstTimeMs
     {
         get
         {
-            if (FirstOnDisk() is not { } indexKey)
+            if (PeekFirstIndexKey() is not { } indexKey)
             {
-                return _young.FirstTimeMs;
+                return _inMemory.FirstTimeMs;
             }
 
-            return Math.Min(TimeOf(indexKey), _young.FirstTimeMs ?? long.MaxValue);
+            return Math.Min(ReadIndexTime(indexKey), _inMemory.FirstTimeMs ?? long.MaxValue);
         }
     }
 
@@ -57,33 +57,33 @@ internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEnt
     {
         get
         {
-            var firstInMemory = _young.First;
-            if (FirstOnDisk() is not { } indexKey)
+            var firstInMemory = _inMemory.First;
+            if (PeekFirstIndexKey() is not { } indexKey)
             {
                 return firstInMemory;
             }
 
-            if (firstInMemory is { } entry && ByteOrder.Instance.Compare(TimeKey(entry.TimeMs, entry.Key), indexKey) < 0)
+            if (firstInMemory is { } entry && ByteOrder.Instance.Compare(CreateIndexKey(entry.TimeMs, entry.Key), indexKey) < 0)
             {
                 return firstInMemory;
             }
 
-            var key = indexKey[KeyAt..];
-            var stored = OnDisk(key)!;
-            return (TimeOf(indexKey), key, stored[ValueAt..]);
+            var key = indexKey[KeyPosition..];
+            var stored = ReadDataRow(key)!;
+            return (ReadIndexTime(indexKey), key, stored[ValuePosition..]);
         }
     }
 
-    public override byte[]? Get(ReadOnlySpan<byte> key) => _young.Get(key) ?? OnDisk(key)?[ValueAt..];
+    public override byte[]? Get(ReadOnlySpan<byte> key) => _inMemory.Get(key) ?? ReadDataRow(key)?[ValuePosition..];
 
     public override long Put(ReadOnlySpan<byte> key, long timeMs, byte[] value, int sizeBytes)
     {
         var timeOnDiskMs = RemoveFromDisk(key);
-        timeMs = _young.Put(key, timeOnDiskMs ?? timeMs, value, sizeBytes);
-        CountMemory();
-        if (memory.IsFull && _counted >= memory.MinSpillBytes)
+        timeMs = _inMemory.Put(key, timeOnDiskMs ?? timeMs, value, sizeBytes);
+        UpdateMemoryAccount();
+        if (memory.IsFull && _accountedBytes >= memory.MinSpillBytes)
         {
-            MoveToDisk();
+            SpillToDisk();
         }
 
         return timeMs;
@@ -94,8 +94,8 @@ internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEnt
         var timeOnDiskMs = RemoveFromDisk(key);
         if (timeOnDiskMs is null)
         {
-            _young.Remove(key);
-            CountMemory();
+            _inMemory.Remove(key);
+            UpdateMemoryAccount();
         }
     }
 
@@ -104,7 +104,7 @@ internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEnt
         writer.WriteMap(_disk);
         writer.Write(_diskCount);
         writer.Write(_diskBytes);
-        _young.Save(writer);
+        _inMemory.Save(writer);
     }
 
     public override void Load(StateReader reader)
@@ -117,90 +117,90 @@ internal sealed class GrowingBuffer(string name, StateMemory memory) : BufferEnt
 
     public override void Close()
     {
-        _young.Close();
-        _next.Clear();
-        CountMemory();
+        _inMemory.Close();
+        _lowestIndexKeys.Clear();
+        UpdateMemoryAccount();
         _disk?.Dispose();
         _disk = null;
         _diskCount = 0;
         _diskBytes = 0;
-        _from = [ByTime];
+        _indexScanStart = [IndexPrefix];
     }
 
     /// <summary>The sign bit is flipped, so that the bytes sort as the times do.</summary>
-    private static byte[] TimeKey(long timeMs, ReadOnlySpan<byte> key)
+    private static byte[] CreateIndexKey(long timeMs, ReadOnlySpan<byte> key)
     {
-        var bytes = new byte[KeyAt + key.Length];
-        bytes[0] = ByTime;
+        var bytes = new byte[KeyPosition + key.Length];
+        bytes[0] = IndexPrefix;
         BinaryPrimitives.WriteInt64BigEndian(bytes.AsSpan(1), timeMs ^ long.MinValue);
-        key.CopyTo(bytes.AsSpan(KeyAt));
+        key.CopyTo(bytes.AsSpan(KeyPosition));
         return bytes;
     }
 
-    private static long TimeOf(byte[] indexKey) => BinaryPrimitives.ReadInt64BigEndian(indexKey.AsSpan(1)) ^ long.MinValue;
+    private static long ReadIndexTime(byte[] indexKey) => BinaryPrimitives.ReadInt64BigEndian(indexKey.AsSpan(1)) ^ long.MinValue;
 
-    private static KeyValuePair<byte[], byte[]?>[] Rows((byte[] Key, long TimeMs, byte[] Value, int SizeBytes) entry)
+    private static KeyValuePair<byte[], byte[]?>[] CreateDiskRows((byte[] Key, long TimeMs, byte[] Value, int SizeBytes) entry)
     {
-        var stored = new byte[ValueAt + entry.Value.Length];
+        var stored = new byte[ValuePosition + entry.Value.Length];
         BinaryPrimitives.WriteInt64BigEndian(stored, entry.TimeMs);
         BinaryPrimitives.WriteInt32BigEndian(stored.AsSpan(sizeof(long)), entry.SizeBytes);
-        entry.Value.CopyTo(stored, ValueAt);
-        return [new([ByKey, .. entry.Key], stored), new(TimeKey(entry.TimeMs, entry.Key), [0])];
+        entry.Value.CopyTo(stored, ValuePosition);
+        return [new([DataPrefix, .. entry.Key], stored), new(CreateIndexKey(entry.TimeMs, entry.Key), [0])];
     }
 
-    private byte[]? OnDisk(ReadOnlySpan<byte> key) => _diskCount == 0 ? null : _disk!.Get([ByKey, .. key]);
+    private byte[]? ReadDataRow(ReadOnlySpan<byte> key) => _diskCount == 0 ? null : _disk!.Get([DataPrefix, .. key]);
 
-    private byte[]? FirstOnDisk()
+    private byte[]? PeekFirstIndexKey()
     {
-        if (_diskCount > 0 && _next.Count == 0)
+        if (_diskCount > 0 && _lowestIndexKeys.Count == 0)
         {
-            _next.UnionWith(_disk!.Scan(_from, null).Take(ReadAhead).Select(entry => entry.Key));
-            _from = _next.Min ?? throw new StreamsException($"The disk that keeps the state store {name} has lost {_diskCount} entries.");
+            _lowestIndexKeys.UnionWith(_disk!.Scan(_indexScanStart, null).Take(ReadAhead).Select(entry => entry.Key));
+            _indexScanStart = _lowestIndexKeys.Min ?? throw new StreamsException($"The disk that keeps the state store {name} has lost {_diskCount} entries.");
         }
 
-        return _next.Min;
+        return _lowestIndexKeys.Min;
     }
 
     /// <returns>The entry's time; null if the disk does not have it.</returns>
     private long? RemoveFromDisk(ReadOnlySpan<byte> key)
     {
-        if (_diskCount == 0 || _young.Get(key) is not null || OnDisk(key) is not { } stored)
+        if (_diskCount == 0 || _inMemory.Get(key) is not null || ReadDataRow(key) is not { } stored)
         {
             return null;
         }
 
         var timeMs = BinaryPrimitives.ReadInt64BigEndian(stored);
-        var indexKey = TimeKey(timeMs, key);
-        _disk!.Write([new([ByKey, .. key], null), new(indexKey, null)]);
-        _next.Remove(indexKey);
+        var indexKey = CreateIndexKey(timeMs, key);
+        _disk!.Write([new([DataPrefix, .. key], null), new(indexKey, null)]);
+        _lowestIndexKeys.Remove(indexKey);
         _diskCount--;
         _diskBytes -= BinaryPrimitives.ReadInt32BigEndian(stored.AsSpan(sizeof(long)));
         return timeMs;
     }
 
-    private void MoveToDisk()
+    private void SpillToDisk()
     {
-        var (timeMs, key, _) = _young.First!.Value;
+        var (timeMs, key, _) = _inMemory.First!.Value;
         _disk ??= memory.OpenDisk(name);
-        _disk.Write(_young.All.SelectMany(Rows));
-        var lowestIndexKey = TimeKey(timeMs, key);
-        if (ByteOrder.Instance.Compare(lowestIndexKey, _from) < 0)
+        _disk.Write(_inMemory.All.SelectMany(CreateDiskRows));
+        var lowestIndexKey = CreateIndexKey(timeMs, key);
+        if (ByteOrder.Instance.Compare(lowestIndexKey, _indexScanStart) < 0)
         {
-            _from = lowestIndexKey;
+            _indexScanStart = lowestIndexKey;
         }
 
-        _diskCount += _young.Count;
-        _diskBytes += _young.SizeBytes;
-        _next.Clear();
-        _young.Close();
-        CountMemory();
+        _diskCount += _inMemory.Count;
+        _diskBytes += _inMemory.SizeBytes;
+        _lowestIndexKeys.Clear();
+        _inMemory.Close();
+        UpdateMemoryAccount();
     }
 
-    private void CountMemory()
+    private void UpdateMemoryAccount()
     {
         // An entry in memory has a place in a dictionary and one in a tree.
-        var bytes = _young.SizeBytes + (_young.Count * 2 * StateMemory.EntryBytes);
-        memory.Add(bytes - _counted);
-        _counted = bytes;
+        var bytes = _inMemory.SizeBytes + (_inMemory.Count * 2 * StateMemory.EntryBytes);
+        memory.Add(bytes - _accountedBytes);
+        _accountedBytes = bytes;
     }
 }

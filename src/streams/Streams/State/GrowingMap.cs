@@ -11,14 +11,14 @@ internal sealed class GrowingMap(string name, StateMemory memory) : ByteMap
     private Generation<byte[], RawFormat>? _restored;
 
     /// <summary>How many of their bytes count as used memory.</summary>
-    private long _counted;
+    private long _accountedBytes;
 
     /// <summary>An estimate once there are entries on the disk.</summary>
     public override long Count => _entries.Count;
 
     public override byte[]? Get(ReadOnlySpan<byte> key) => _entries.Get(key);
 
-    public override void Put(ReadOnlySpan<byte> key, byte[] value) => Change(key, value);
+    public override void Put(ReadOnlySpan<byte> key, byte[] value) => PutOrRemove(key, value);
 
     public override void PutSmall(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
@@ -32,7 +32,7 @@ internal sealed class GrowingMap(string name, StateMemory memory) : ByteMap
         SpillIfFull(restored);
     }
 
-    public override void Remove(ReadOnlySpan<byte> key) => Change(key, null);
+    public override void Remove(ReadOnlySpan<byte> key) => PutOrRemove(key, null);
 
     public override IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from = null, byte[]? to = null) => _entries.Scan(from, to);
 
@@ -45,7 +45,7 @@ internal sealed class GrowingMap(string name, StateMemory memory) : ByteMap
     {
         if (_restored is { } restored)
         {
-            Uncount();
+            ReleaseAccountedBytes();
             _restored = null;
             _entries.TakeRestored(restored);
         }
@@ -57,13 +57,13 @@ internal sealed class GrowingMap(string name, StateMemory memory) : ByteMap
 
     public override void Close()
     {
-        Uncount();
+        ReleaseAccountedBytes();
         _restored?.Clear();
         _restored = null;
         _entries.Close();
     }
 
-    private void Change(ReadOnlySpan<byte> key, byte[]? value)
+    private void PutOrRemove(ReadOnlySpan<byte> key, byte[]? value)
     {
         if (_restored is not { } restored)
         {
@@ -78,24 +78,24 @@ internal sealed class GrowingMap(string name, StateMemory memory) : ByteMap
     private void SpillIfFull(Generation<byte[], RawFormat> restored)
     {
         // Count in steps, because concurrent restores would contend for the counter.
-        if (restored.Bytes - _counted < memory.MinSpillBytes / AccountingStepsPerSpill)
+        if (restored.Bytes - _accountedBytes < memory.MinSpillBytes / AccountingStepsPerSpill)
         {
             return;
         }
 
-        memory.Add(restored.Bytes - _counted);
-        _counted = restored.Bytes;
+        memory.Add(restored.Bytes - _accountedBytes);
+        _accountedBytes = restored.Bytes;
         if (memory.IsFull && restored.Bytes >= memory.MinSpillBytes)
         {
             _entries.WriteRestored(restored);
             restored.Clear(willRefill: true);
-            Uncount();
+            ReleaseAccountedBytes();
         }
     }
 
-    private void Uncount()
+    private void ReleaseAccountedBytes()
     {
-        memory.Add(-_counted);
-        _counted = 0;
+        memory.Add(-_accountedBytes);
+        _accountedBytes = 0;
     }
 }

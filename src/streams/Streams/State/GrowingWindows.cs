@@ -19,7 +19,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     private readonly long _sliceMs = Math.Max(MinSliceMs, retentionMs / 4);
     private readonly long _segmentMs = Math.Max(MinSegmentMs, retentionMs / 4);
     private readonly SortedList<long, Generations<WindowPage, WindowPage>> _segments = [];
-    private readonly SortedSet<(long StartMs, byte[]? Key)>? _byTime = isOrderedByTime ? new(WindowOrder.Instance) : null;
+    private readonly SortedSet<(long StartMs, byte[]? Key)>? _timeIndex = isOrderedByTime ? new(WindowOrder.Instance) : null;
 
     /// <summary>The earliest first. Of a key's records with equal time, those in a slice have arrived after those in a segment.</summary>
     private readonly List<JoinSlice> _slices = [];
@@ -27,7 +27,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     /// <summary>No window in the segments begins later.</summary>
     private long _lastInSegmentsMs = long.MinValue;
 
-    public override string Shape => $"disk {RetentionMs} {_segmentMs} {_byTime is not null}";
+    public override string Shape => $"disk {RetentionMs} {_segmentMs} {_timeIndex is not null}";
 
     public override byte[]? Get(ReadOnlySpan<byte> key, long startMs)
     {
@@ -48,13 +48,13 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     {
         lock (Lock)
         {
-            if (!Take(startMs))
+            if (!TryAdmitWindow(startMs))
             {
                 return false;
             }
 
             MergeSlices();
-            var segment = SegmentToWrite(startMs);
+            var segment = GetOrCreateSegment(startMs);
             var page = segment.Get(key);
             if (page is null && value is null)
             {
@@ -65,11 +65,11 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
             var isAddedOrRemoved = page.Put(startMs, value);
             if (isAddedOrRemoved)
             {
-                Index(key, startMs, isPresent: value is not null);
+                UpdateTimeIndex(key, startMs, isPresent: value is not null);
             }
 
             segment.Put(key, page.Windows.Count > 0 ? page : null);
-            EnsureCapacity(segment);
+            SpillIdleSegments(segment);
             return true;
         }
     }
@@ -78,28 +78,28 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     {
         lock (Lock)
         {
-            if (!Take(startMs))
+            if (!TryAdmitWindow(startMs))
             {
                 return;
             }
 
-            var slice = SliceOf(startMs);
+            var slice = GetOrCreateSlice(startMs);
             var sliceBytesBefore = slice?.Bytes ?? 0;
             if (slice is null || !slice.TryAdd(key, startMs, value))
             {
                 // The key's records leave the slice first, because records of equal time keep their order.
-                var segment = SegmentToWrite(slice?.LastMs ?? startMs);
-                var sliceRecords = slice is null ? default : slice.RecordsOf(key);
-                var page = Extend(segment.Get(key), sliceRecords);
+                var segment = GetOrCreateSegment(slice?.LastMs ?? startMs);
+                var sliceRecords = slice is null ? default : slice.GetRecords(key);
+                var page = AppendToPage(segment.Get(key), sliceRecords);
                 page.Add(startMs, value.ToArray());
                 segment.Put(key, page);
-                slice?.Exclude(key);
+                slice?.ExcludeKey(key);
             }
 
             memory.Add((slice?.Bytes ?? 0) - sliceBytesBefore);
             if (memory.IsFull)
             {
-                EnsureCapacity(_segments.GetValueOrDefault(startMs / _segmentMs));
+                SpillIdleSegments(_segments.GetValueOrDefault(startMs / _segmentMs));
                 SpillSlices();
             }
         }
@@ -114,7 +114,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
             var mayBeInSegments = firstMs <= Math.Min(toMs, _lastInSegmentsMs);
             for (var i = 0; mayBeInSegments && i < _segments.Count; i++)
             {
-                if (Overlaps(_segments.GetKeyAtIndex(i), firstMs, toMs) && _segments.GetValueAtIndex(i).Get(key) is { } page)
+                if (IsSegmentInRange(_segments.GetKeyAtIndex(i), firstMs, toMs) && _segments.GetValueAtIndex(i).Get(key) is { } page)
                 {
                     found.AddRange(page.Windows.Between(firstMs, toMs));
                 }
@@ -124,7 +124,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
             {
                 if (slice.LastMs >= firstMs && slice.FirstMs <= toMs)
                 {
-                    WindowPage.ReadWindows(slice.RecordsOf(key), firstMs, toMs, found);
+                    WindowPage.ReadWindows(slice.GetRecords(key), firstMs, toMs, found);
                 }
             }
 
@@ -143,14 +143,14 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
             }
 
             MergeSlices();
-            if (_byTime is not null)
+            if (_timeIndex is not null)
             {
-                var windows = _byTime.GetViewBetween((firstMs, []), (toMs, null)).ToList();
+                var windows = _timeIndex.GetViewBetween((firstMs, []), (toMs, null)).ToList();
                 return [.. windows.Select(window => (window.Key!, window.StartMs, Get(window.Key, window.StartMs)!))];
             }
 
             var pages = _segments
-                .Where(segment => Overlaps(segment.Key, firstMs, toMs))
+                .Where(segment => IsSegmentInRange(segment.Key, firstMs, toMs))
                 .SelectMany(segment => segment.Value.Scan(null, null));
             var found = new List<(byte[] Key, long StartMs, byte[] Value)>();
             foreach (var (key, page) in pages)
@@ -181,7 +181,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
             }
 
             _segments.Clear();
-            Forget(long.MaxValue);
+            TrimTimeIndex(long.MaxValue);
         }
     }
 
@@ -195,7 +195,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
             segment.Save(writer);
         }
 
-        foreach (var (startMs, key) in _byTime ?? [])
+        foreach (var (startMs, key) in _timeIndex ?? [])
         {
             writer.WriteBytes(key);
             writer.Write(startMs);
@@ -209,14 +209,14 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         _lastInSegmentsMs = LatestMs;
         for (var remaining = reader.ReadInt32(); remaining > 0; remaining--)
         {
-            var segment = SegmentToWrite(reader.ReadInt64());
+            var segment = GetOrCreateSegment(reader.ReadInt64());
             segment.Load(reader);
-            EnsureCapacity(segment);
+            SpillIdleSegments(segment);
         }
 
         while (reader.ReadBytes() is { } key)
         {
-            Index(key, reader.ReadInt64(), isPresent: true);
+            UpdateTimeIndex(key, reader.ReadInt64(), isPresent: true);
         }
     }
 
@@ -231,12 +231,12 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         {
             _segments.GetValueAtIndex(0).Close();
             _segments.RemoveAt(0);
-            Forget(FirstMs);
+            TrimTimeIndex(FirstMs);
         }
     }
 
     /// <returns>Null if there are too many slices, as when a slow writer holds the expiry back.</returns>
-    private JoinSlice? SliceOf(long timeMs)
+    private JoinSlice? GetOrCreateSlice(long timeMs)
     {
         var index = _slices.Count;
         while (index > 0 && _slices[index - 1].FirstMs > timeMs)
@@ -267,7 +267,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     {
         while (memory.IsFull && _slices.Sum(slice => slice.Bytes) > memory.MinSpillBytes)
         {
-            SegmentToWrite(_slices[0].LastMs).Update(_slices[0].Sorted(), (page, records) => Extend(page, records));
+            GetOrCreateSegment(_slices[0].LastMs).Update(_slices[0].GetSortedEntries(), (page, records) => AppendToPage(page, records));
             DropOldestSlice();
         }
     }
@@ -277,10 +277,10 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     {
         while (_slices.Count > 0)
         {
-            var segment = SegmentToWrite(_slices[0].LastMs);
-            foreach (var (key, records) in _slices[0].Sorted())
+            var segment = GetOrCreateSegment(_slices[0].LastMs);
+            foreach (var (key, records) in _slices[0].GetSortedEntries())
             {
-                segment.Put(key, Extend(segment.Get(key), records));
+                segment.Put(key, AppendToPage(segment.Get(key), records));
             }
 
             DropOldestSlice();
@@ -294,7 +294,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         _slices.RemoveAt(0);
     }
 
-    private WindowPage Extend(WindowPage? page, ReadOnlySpan<byte> records)
+    private WindowPage AppendToPage(WindowPage? page, ReadOnlySpan<byte> records)
     {
         page ??= new WindowPage();
         page.Trim(FirstMs);
@@ -303,7 +303,7 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
     }
 
     /// <param name="startMs">The latest beginning that will be written.</param>
-    private Generations<WindowPage, WindowPage> SegmentToWrite(long startMs)
+    private Generations<WindowPage, WindowPage> GetOrCreateSegment(long startMs)
     {
         _lastInSegmentsMs = Math.Max(_lastInSegmentsMs, startMs);
         var number = startMs / _segmentMs;
@@ -316,24 +316,24 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         return segment;
     }
 
-    private bool Overlaps(long segment, long fromMs, long toMs) => segment >= fromMs / _segmentMs && segment <= toMs / _segmentMs;
+    private bool IsSegmentInRange(long segment, long fromMs, long toMs) => segment >= fromMs / _segmentMs && segment <= toMs / _segmentMs;
 
     /// <summary>Moves other segments to disk first, because most records belong to the newest segment.</summary>
-    private void EnsureCapacity(Generations<WindowPage, WindowPage>? inUse)
+    private void SpillIdleSegments(Generations<WindowPage, WindowPage>? inUse)
     {
         for (var i = 0; memory.IsFull && i < _segments.Count; i++)
         {
             var segment = _segments.GetValueAtIndex(i);
             if (segment != inUse && segment.Bytes > memory.MinSpillBytes)
             {
-                segment.Leave();
+                segment.SpillAll();
             }
         }
     }
 
-    private void Index(ReadOnlySpan<byte> key, long startMs, bool isPresent)
+    private void UpdateTimeIndex(ReadOnlySpan<byte> key, long startMs, bool isPresent)
     {
-        if (_byTime is null)
+        if (_timeIndex is null)
         {
             return;
         }
@@ -342,23 +342,23 @@ internal sealed class GrowingWindows(string name, StateMemory memory, long reten
         var entryBytes = key.Length + IndexOverhead;
         if (isPresent)
         {
-            if (_byTime.Add(entry))
+            if (_timeIndex.Add(entry))
             {
                 memory.Add(entryBytes);
             }
         }
-        else if (_byTime.Remove(entry))
+        else if (_timeIndex.Remove(entry))
         {
             memory.Add(-entryBytes);
         }
     }
 
     /// <summary>Takes windows out of the index that begin before a time.</summary>
-    private void Forget(long beforeMs)
+    private void TrimTimeIndex(long beforeMs)
     {
-        while (_byTime?.Min is { Key: not null } earliest && earliest.StartMs < beforeMs)
+        while (_timeIndex?.Min is { Key: not null } earliest && earliest.StartMs < beforeMs)
         {
-            _byTime.Remove(earliest);
+            _timeIndex.Remove(earliest);
             memory.Add(-earliest.Key.Length - IndexOverhead);
         }
     }

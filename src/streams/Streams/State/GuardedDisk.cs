@@ -15,7 +15,7 @@ internal sealed class GuardedDisk(string name, IDiskMap disk) : IDiskMap
         }
         catch (Exception e) when (e is not StreamsException)
         {
-            throw Failed(name, e);
+            throw CreateDiskError(name, e);
         }
     }
 
@@ -27,26 +27,26 @@ internal sealed class GuardedDisk(string name, IDiskMap disk) : IDiskMap
         }
         catch (Exception e) when (e is not StreamsException)
         {
-            throw Failed(name, e);
+            throw CreateDiskError(name, e);
         }
     }
 
-    public void Write(IEnumerable<KeyValuePair<byte[], byte[]?>> changes) => Guard(() => disk.Write(changes));
+    public void Write(IEnumerable<KeyValuePair<byte[], byte[]?>> changes) => RunGuarded(() => disk.Write(changes));
 
-    public void WriteSorted(IReadOnlyCollection<KeyValuePair<byte[], byte[]?>> changes) => Guard(() => disk.WriteSorted(changes));
+    public void WriteSorted(IReadOnlyCollection<KeyValuePair<byte[], byte[]?>> changes) => RunGuarded(() => disk.WriteSorted(changes));
 
-    public IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from, byte[]? to) => Walk(() => disk.Scan(from, to));
+    public IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from, byte[]? to) => ScanGuarded(() => disk.Scan(from, to));
 
-    public IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from, byte[]? to) => Walk(() => disk.ScanBack(from, to));
+    public IEnumerable<KeyValuePair<byte[], byte[]>> ScanBack(byte[]? from, byte[]? to) => ScanGuarded(() => disk.ScanBack(from, to));
 
     public void Keep(string path) => disk.Keep(path);
 
     public void Dispose() => disk.Dispose();
 
-    private IEnumerable<KeyValuePair<byte[], byte[]>> Walk(Func<IEnumerable<KeyValuePair<byte[], byte[]>>> scan)
+    private IEnumerable<KeyValuePair<byte[], byte[]>> ScanGuarded(Func<IEnumerable<KeyValuePair<byte[], byte[]>>> scan)
     {
         IEnumerator<KeyValuePair<byte[], byte[]>> enumerator = null!;
-        Guard(() => enumerator = scan().GetEnumerator());
+        RunGuarded(() => enumerator = scan().GetEnumerator());
         using var entries = enumerator;
         while (MoveNext(entries))
         {
@@ -62,11 +62,11 @@ internal sealed class GuardedDisk(string name, IDiskMap disk) : IDiskMap
         }
         catch (Exception e) when (e is not StreamsException)
         {
-            throw Failed(name, e);
+            throw CreateDiskError(name, e);
         }
     }
 
-    private void Guard(Action action)
+    private void RunGuarded(Action action)
     {
         try
         {
@@ -74,10 +74,10 @@ internal sealed class GuardedDisk(string name, IDiskMap disk) : IDiskMap
         }
         catch (Exception e) when (e is not StreamsException)
         {
-            throw Failed(name, e);
+            throw CreateDiskError(name, e);
         }
     }
 
-    private static StreamsException Failed(string name, Exception error) =>
+    private static StreamsException CreateDiskError(string name, Exception error) =>
         new($"The disk fails that keeps the state store {name}: {error.Message}", error);
 }

@@ -20,9 +20,9 @@ internal sealed class JoinSlice(long firstMs, long lastMs)
     public long Bytes => _entries.Bytes;
 
     /// <summary>The keys with their records, in the order of the keys' bytes.</summary>
-    public IEnumerable<KeyValuePair<byte[], byte[]?>> Sorted() => _entries.Sort(entry => entry.HasValue);
+    public IEnumerable<KeyValuePair<byte[], byte[]?>> GetSortedEntries() => _entries.Sort(entry => entry.HasValue);
 
-    public ReadOnlySpan<byte> RecordsOf(ReadOnlySpan<byte> key) => _entries.TryGet(key, out var entry) ? entry.Value : default;
+    public ReadOnlySpan<byte> GetRecords(ReadOnlySpan<byte> key) => _entries.TryGet(key, out var entry) ? entry.Value : default;
 
     /// <returns>False if the key has too much here, or is excluded.</returns>
     public bool TryAdd(ReadOnlySpan<byte> key, long timestampMs, ReadOnlySpan<byte> value)
@@ -37,18 +37,18 @@ internal sealed class JoinSlice(long firstMs, long lastMs)
             return false;
         }
 
-        var entry = exists ? Extend(key, existing.Value, bytes) : _entries.Reserve(key, bytes);
+        var entry = exists ? GrowEntry(key, existing.Value, bytes) : _entries.Reserve(key, bytes);
         WindowPage.WriteWindow(entry.Value[oldBytes..], timestampMs, value);
         entry.Tag++;
         return true;
     }
 
     /// <summary>Drops a key's records, and takes no more of them.</summary>
-    public void Exclude(ReadOnlySpan<byte> key) => _entries.Put(key, null);
+    public void ExcludeKey(ReadOnlySpan<byte> key) => _entries.Put(key, null);
 
     public void Clear() => _entries.Clear();
 
-    private PackedEntry Extend(ReadOnlySpan<byte> key, ReadOnlySpan<byte> records, int bytes)
+    private PackedEntry GrowEntry(ReadOnlySpan<byte> key, ReadOnlySpan<byte> records, int bytes)
     {
         var copy = ArrayPool<byte>.Shared.Rent(records.Length);
         records.CopyTo(copy);

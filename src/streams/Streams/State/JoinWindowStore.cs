@@ -9,11 +9,11 @@ internal sealed class JoinWindowStore<TKey, TValue>(
     : ExpiringStore(entries, changelog), IPersistentStore
 {
     /// <summary>The suffix of a changelog key: the timestamp, and a sequence number that makes the key unique.</summary>
-    private const int WindowBytes = sizeof(long) + sizeof(int);
+    private const int KeySuffixBytes = sizeof(long) + sizeof(int);
 
     private readonly SerdeBytes<TKey> _keys = new(keys, changelog?.Topic ?? name, isKey: true);
     private readonly SerdeBytes<TValue> _values = new(values, changelog?.Topic ?? name, isKey: false);
-    private int _number;
+    private int _sequence;
 
     public string Name => name;
 
@@ -23,13 +23,13 @@ internal sealed class JoinWindowStore<TKey, TValue>(
         using var keyBytes = _keys.Write(key);
         if (!value.Has)
         {
-            Log(keyBytes.Span, null, timestampMs);
+            WriteToChangelog(keyBytes.Span, null, timestampMs);
             return;
         }
 
         using var valueBytes = _values.Write(value.Value);
         Entries.Add(keyBytes.Span, timestampMs, valueBytes.Span);
-        Log(keyBytes.Span, valueBytes.Memory, timestampMs);
+        WriteToChangelog(keyBytes.Span, valueBytes.Memory, timestampMs);
     }
 
     /// <summary>The values between two times, both included, the earliest first.</summary>
@@ -42,35 +42,35 @@ internal sealed class JoinWindowStore<TKey, TValue>(
 
     public override void Save(StateWriter writer)
     {
-        writer.Write(_number);
+        writer.Write(_sequence);
         base.Save(writer);
     }
 
     public override void Load(StateReader reader)
     {
-        _number = reader.ReadInt32();
+        _sequence = reader.ReadInt32();
         base.Load(reader);
     }
 
     public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs)
     {
-        _number = BinaryPrimitives.ReadInt32BigEndian(key[^sizeof(int)..]);
+        _sequence = BinaryPrimitives.ReadInt32BigEndian(key[^sizeof(int)..]);
         if (value is not null)
         {
-            Entries.Add(key[..^WindowBytes], BinaryPrimitives.ReadInt64BigEndian(key[^WindowBytes..]), value);
+            Entries.Add(key[..^KeySuffixBytes], BinaryPrimitives.ReadInt64BigEndian(key[^KeySuffixBytes..]), value);
         }
     }
 
-    private void Log(ReadOnlySpan<byte> key, ReadOnlyMemory<byte>? value, long timestampMs)
+    private void WriteToChangelog(ReadOnlySpan<byte> key, ReadOnlyMemory<byte>? value, long timestampMs)
     {
         // Do not log expired records: a changelog is purged from its start, so they would stay forever after a record with a far-future timestamp.
         if (Changelog is not null && timestampMs >= FirstLoggedMs)
         {
-            _number = (_number + 1) & int.MaxValue;
-            var changelogKey = new byte[key.Length + WindowBytes];
+            _sequence = (_sequence + 1) & int.MaxValue;
+            var changelogKey = new byte[key.Length + KeySuffixBytes];
             key.CopyTo(changelogKey);
             BinaryPrimitives.WriteInt64BigEndian(changelogKey.AsSpan(key.Length), timestampMs);
-            BinaryPrimitives.WriteInt32BigEndian(changelogKey.AsSpan(key.Length + sizeof(long)), _number);
+            BinaryPrimitives.WriteInt32BigEndian(changelogKey.AsSpan(key.Length + sizeof(long)), _sequence);
             Changelog.Write(changelogKey, value, timestampMs);
         }
     }

@@ -21,7 +21,7 @@ internal interface IPersistentStore : IManagedStore
 /// <param name="folder">That of the file.</param>
 internal sealed class StateWriter(Stream file, string folder) : BinaryWriter(file, Encoding.UTF8, leaveOpen: true)
 {
-    private int _maps;
+    private int _mapCount;
 
     public void WriteBytes(byte[]? bytes)
     {
@@ -39,8 +39,8 @@ internal sealed class StateWriter(Stream file, string folder) : BinaryWriter(fil
             return;
         }
 
-        var name = $"disk-{_maps}";
-        _maps++;
+        var name = $"disk-{_mapCount}";
+        _mapCount++;
         map.Keep(Path.Combine(folder, name));
         Write(name);
     }

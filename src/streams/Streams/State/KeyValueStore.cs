@@ -25,7 +25,7 @@ internal class KeyValueStore<TKey, TValue>(
     public Stamped<TValue> Get(TKey key)
     {
         using var bytes = Keys.Write(key);
-        return entries.Get(bytes.Span) is { } found ? Read(found) : default;
+        return entries.Get(bytes.Span) is { } found ? DecodeEntry(found) : default;
     }
 
     /// <summary>The value that held at a time; the latest one where the store keeps no history.</summary>
@@ -58,7 +58,7 @@ internal class KeyValueStore<TKey, TValue>(
         if (value.Has)
         {
             using var valueBytes = _values.Write(value.Value);
-            entry = Stamp(valueBytes.Span, timestampMs);
+            entry = PrependTimestamp(valueBytes.Span, timestampMs);
         }
 
         var result = PutEntry(keyBytes.Span, entry, timestampMs);
@@ -72,7 +72,7 @@ internal class KeyValueStore<TKey, TValue>(
 
     public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs)
     {
-        var entry = value is null ? null : Stamp(value, timestampMs);
+        var entry = value is null ? null : PrependTimestamp(value, timestampMs);
         RestoreEntry(key, entry, timestampMs);
     }
 
@@ -90,7 +90,7 @@ internal class KeyValueStore<TKey, TValue>(
     {
         if (TimeBytes + value.Length > PackedEntries.SmallValueBytes)
         {
-            entries.Put(key, Stamp(value, timestampMs));
+            entries.Put(key, PrependTimestamp(value, timestampMs));
             return;
         }
 
@@ -129,7 +129,7 @@ internal class KeyValueStore<TKey, TValue>(
     private protected virtual void Log(Changelog changelog, ReadOnlyMemory<byte> key, byte[]? entry, long timestampMs, PutResult result) =>
         changelog.Write(key, entry?.AsMemory(TimeBytes), timestampMs, isKept: true);
 
-    private protected Stamped<TValue> Read(byte[] entry) =>
+    private protected Stamped<TValue> DecodeEntry(byte[] entry) =>
         new(new Maybe<TValue>(_values.Read(entry.AsSpan(TimeBytes))), BinaryPrimitives.ReadInt64BigEndian(entry));
 
     bool IReadOnlyKeyValueStore<TKey, TValue>.TryGet(TKey key, [MaybeNullWhen(false)] out TValue value)
@@ -139,31 +139,31 @@ internal class KeyValueStore<TKey, TValue>(
         return found.Has;
     }
 
-    IEnumerable<KeyValuePair<TKey, TValue>> IReadOnlyKeyValueStore<TKey, TValue>.All() => entries.Scan().Select(Read);
+    IEnumerable<KeyValuePair<TKey, TValue>> IReadOnlyKeyValueStore<TKey, TValue>.All() => entries.Scan().Select(DecodePair);
 
     IEnumerable<KeyValuePair<TKey, TValue>> IReadOnlyKeyValueStore<TKey, TValue>.Range(TKey from, TKey to) =>
-        entries.Scan(BytesOf(from), BytesOf(to)).Select(Read);
+        entries.Scan(SerializeKey(from), SerializeKey(to)).Select(DecodePair);
 
-    IEnumerable<KeyValuePair<TKey, TValue>> IReadOnlyKeyValueStore<TKey, TValue>.ReverseAll() => entries.ScanBack().Select(Read);
+    IEnumerable<KeyValuePair<TKey, TValue>> IReadOnlyKeyValueStore<TKey, TValue>.ReverseAll() => entries.ScanBack().Select(DecodePair);
 
     IEnumerable<KeyValuePair<TKey, TValue>> IReadOnlyKeyValueStore<TKey, TValue>.ReverseRange(TKey from, TKey to) =>
-        entries.ScanBack(BytesOf(from), BytesOf(to)).Select(Read);
+        entries.ScanBack(SerializeKey(from), SerializeKey(to)).Select(DecodePair);
 
     public IEnumerable<KeyValuePair<TKey, TValue>> WithPrefix<TPrefix>(TPrefix prefix, ISerde<TPrefix>? format = null)
     {
         var serde = new SerdeBytes<TPrefix>(format ?? SerdeSource.Default.For<TPrefix>(), changelog?.Topic ?? name, isKey: true);
         using var bytes = serde.Write(prefix);
-        return entries.ScanPrefix(bytes.Span.ToArray()).Select(Read);
+        return entries.ScanPrefix(bytes.Span.ToArray()).Select(DecodePair);
     }
 
-    void IKeyValueStore<TKey, TValue>.Put(TKey key, TValue value) => Put(key, Maybe.Of(value), NowMs);
+    void IKeyValueStore<TKey, TValue>.Put(TKey key, TValue value) => Put(key, Maybe.Of(value), RecordTimeMs);
 
-    void IKeyValueStore<TKey, TValue>.Delete(TKey key) => Put(key, default, NowMs);
+    void IKeyValueStore<TKey, TValue>.Delete(TKey key) => Put(key, default, RecordTimeMs);
 
     /// <summary>Processors' entries have the time of the current record.</summary>
-    private long NowMs => context.RecordTimeMs;
+    private long RecordTimeMs => context.RecordTimeMs;
 
-    private static byte[] Stamp(ReadOnlySpan<byte> value, long timestampMs)
+    private static byte[] PrependTimestamp(ReadOnlySpan<byte> value, long timestampMs)
     {
         var entry = GC.AllocateUninitializedArray<byte>(TimeBytes + value.Length);
         BinaryPrimitives.WriteInt64BigEndian(entry, timestampMs);
@@ -171,11 +171,11 @@ internal class KeyValueStore<TKey, TValue>(
         return entry;
     }
 
-    private byte[] BytesOf(TKey key)
+    private byte[] SerializeKey(TKey key)
     {
         using var bytes = Keys.Write(key);
         return bytes.Span.ToArray();
     }
 
-    private KeyValuePair<TKey, TValue> Read(KeyValuePair<byte[], byte[]> entry) => new(Keys.Read(entry.Key), Read(entry.Value).Value);
+    private KeyValuePair<TKey, TValue> DecodePair(KeyValuePair<byte[], byte[]> entry) => new(Keys.Read(entry.Key), DecodeEntry(entry.Value).Value);
 }

@@ -7,7 +7,7 @@ internal sealed class KeyVersions : IDiskFormat<KeyVersions>
 {
     /// <summary>The approximate memory of a version, without its entry.</summary>
     private const int VersionBytes = 48;
-    private const int HeadBytes = sizeof(long) + sizeof(int);
+    private const int HeaderBytes = sizeof(long) + sizeof(int);
 
     private readonly List<(long FromMs, byte[]? Entry)> _versions = new(1);
     private long _entryBytes;
@@ -32,15 +32,15 @@ internal sealed class KeyVersions : IDiskFormat<KeyVersions>
     /// </remarks>
     public static byte[] Write(KeyVersions value)
     {
-        var bytes = new byte[1 + ((long)value.Count * HeadBytes) + value._entryBytes];
+        var bytes = new byte[1 + ((long)value.Count * HeaderBytes) + value._entryBytes];
         bytes[0] = value.IsDoubtful ? (byte)1 : (byte)0;
         var rest = bytes.AsSpan(1);
         foreach (var (fromMs, entry) in value._versions)
         {
             BinaryPrimitives.WriteInt64BigEndian(rest, fromMs);
             BinaryPrimitives.WriteInt32BigEndian(rest[sizeof(long)..], entry?.Length ?? -1);
-            entry.AsSpan().CopyTo(rest[HeadBytes..]);
-            rest = rest[(HeadBytes + (entry?.Length ?? 0))..];
+            entry.AsSpan().CopyTo(rest[HeaderBytes..]);
+            rest = rest[(HeaderBytes + (entry?.Length ?? 0))..];
         }
 
         return bytes;
@@ -54,9 +54,9 @@ internal sealed class KeyVersions : IDiskFormat<KeyVersions>
         {
             var fromMs = BinaryPrimitives.ReadInt64BigEndian(rest);
             var length = BinaryPrimitives.ReadInt32BigEndian(rest[sizeof(long)..]);
-            var entry = length < 0 ? null : rest.Slice(HeadBytes, length).ToArray();
+            var entry = length < 0 ? null : rest.Slice(HeaderBytes, length).ToArray();
             versions.Put(fromMs, entry);
-            rest = rest[(HeadBytes + Math.Max(0, length))..];
+            rest = rest[(HeaderBytes + Math.Max(0, length))..];
         }
 
         return versions;
@@ -66,7 +66,7 @@ internal sealed class KeyVersions : IDiskFormat<KeyVersions>
     /// <returns>Whether it is the latest.</returns>
     public bool Put(long fromMs, byte[]? entry)
     {
-        var index = LastUntil(fromMs);
+        var index = FindVersionAt(fromMs);
         _entryBytes += entry?.Length ?? 0;
         if (index >= 0 && _versions[index].FromMs == fromMs)
         {
@@ -83,7 +83,7 @@ internal sealed class KeyVersions : IDiskFormat<KeyVersions>
     }
 
     /// <returns>The index of the last version that holds from that time or before; -1 where there is none.</returns>
-    public int LastUntil(long timestampMs)
+    public int FindVersionAt(long timestampMs)
     {
         // Most records are the latest of their key.
         var index = Count - 1;

@@ -31,7 +31,7 @@ internal sealed class OrderedMap : ByteMap
             }
             else
             {
-                Size?.Add(StoreSize.Of(key, value));
+                Size?.Add(StoreSize.EstimateEntryBytes(key, value));
                 _entries.Add(entry);
             }
 
@@ -43,7 +43,7 @@ internal sealed class OrderedMap : ByteMap
     {
         lock (_lock)
         {
-            Size?.Add(-StoreSize.Of(key, Get(key)));
+            Size?.Add(-StoreSize.EstimateEntryBytes(key, Get(key)));
             _entries.Remove(new Entry(key.ToArray()));
         }
     }
@@ -64,12 +64,12 @@ internal sealed class OrderedMap : ByteMap
                 return [];
             }
 
-            return [.. _entries.GetViewBetween(first, last).Select(Pair)];
+            return [.. _entries.GetViewBetween(first, last).Select(ToPair)];
         }
     }
 
     /// <summary>Enumerates the entries lazily, in order. Only the writer may call this, and it must not write during the enumeration.</summary>
-    public IEnumerable<KeyValuePair<byte[], byte[]>> Walk() => _entries.Select(Pair);
+    public IEnumerable<KeyValuePair<byte[], byte[]>> EnumerateUnlocked() => _entries.Select(ToPair);
 
     public override void Close()
     {
@@ -80,7 +80,7 @@ internal sealed class OrderedMap : ByteMap
         }
     }
 
-    private static KeyValuePair<byte[], byte[]> Pair(Entry entry) => new(entry.Key, entry.Value);
+    private static KeyValuePair<byte[], byte[]> ToPair(Entry entry) => new(entry.Key, entry.Value);
 
     private sealed class Entry(byte[] key)
     {

@@ -49,9 +49,9 @@ internal sealed class OwnMap : ByteMap
         }
     }
 
-    public override void Put(ReadOnlySpan<byte> key, byte[] value) => Write(key, value);
+    public override void Put(ReadOnlySpan<byte> key, byte[] value) => PutOrRemove(key, value);
 
-    public override void Remove(ReadOnlySpan<byte> key) => Write(key, null);
+    public override void Remove(ReadOnlySpan<byte> key) => PutOrRemove(key, null);
 
     public override IEnumerable<KeyValuePair<byte[], byte[]>> Scan(byte[]? from = null, byte[]? to = null) => _map?.Scan(from, to) ?? [];
 
@@ -66,7 +66,7 @@ internal sealed class OwnMap : ByteMap
         }
     }
 
-    private void Write(ReadOnlySpan<byte> key, byte[]? value)
+    private void PutOrRemove(ReadOnlySpan<byte> key, byte[]? value)
     {
         lock (_lock)
         {

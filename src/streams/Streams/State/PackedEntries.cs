@@ -25,11 +25,11 @@ internal sealed class PackedEntries
     public long Bytes { get; private set; }
 
     /// <summary>In no particular order.</summary>
-    public IEnumerable<PackedEntry> All => _arena.Positions().Select(position => _arena[position]);
+    public IEnumerable<PackedEntry> All => _arena.EnumeratePositions().Select(position => _arena[position]);
 
     public bool TryGet(ReadOnlySpan<byte> key, out PackedEntry entry)
     {
-        var slot = Count == 0 ? 0 : _slots[Find(HashOf(key), key)];
+        var slot = Count == 0 ? 0 : _slots[FindSlot(HashKey(key), key)];
         entry = _arena[(uint)slot];
         return slot != 0;
     }
@@ -45,14 +45,14 @@ internal sealed class PackedEntries
     /// <summary>Adds or replaces an entry, whose value the caller must then fill.</summary>
     public PackedEntry Reserve(ReadOnlySpan<byte> key, int valueLength)
     {
-        Compact();
+        CompactArena();
         if (Count > _slots.Length / 4 * 3)
         {
             Grow();
         }
 
-        var hash = HashOf(key);
-        ref var slot = ref _slots[Find(hash, key)];
+        var hash = HashKey(key);
+        ref var slot = ref _slots[FindSlot(hash, key)];
         if (slot == 0)
         {
             var position = _arena.Allocate(PackedEntry.SizeOf(key.Length, valueLength));
@@ -69,7 +69,7 @@ internal sealed class PackedEntries
         var entry = old;
         if (!old.TryResize(valueLength))
         {
-            entry = Move(ref slot, valueLength);
+            entry = RelocateEntry(ref slot, valueLength);
         }
 
         Bytes += growth;
@@ -83,8 +83,8 @@ internal sealed class PackedEntries
             return;
         }
 
-        Compact();
-        var index = Find(HashOf(key), key);
+        CompactArena();
+        var index = FindSlot(HashKey(key), key);
         var position = (uint)_slots[index];
         if (position != 0)
         {
@@ -117,10 +117,10 @@ internal sealed class PackedEntries
         Bytes = 0;
     }
 
-    private static uint HashOf(ReadOnlySpan<byte> key) => (uint)ByteKeys.Instance.GetHashCode(key);
+    private static uint HashKey(ReadOnlySpan<byte> key) => (uint)ByteKeys.Instance.GetHashCode(key);
 
     /// <summary>The index of the key's slot, or of the free slot that it would get.</summary>
-    private int Find(uint hash, ReadOnlySpan<byte> key)
+    private int FindSlot(uint hash, ReadOnlySpan<byte> key)
     {
         var slots = _slots;
         var index = (int)hash & (slots.Length - 1);
@@ -158,7 +158,7 @@ internal sealed class PackedEntries
     }
 
     /// <summary>Gives an entry a new place, without its value.</summary>
-    private PackedEntry Move(ref ulong slot, int valueLength)
+    private PackedEntry RelocateEntry(ref ulong slot, int valueLength)
     {
         var oldPosition = (uint)slot;
         var old = _arena[oldPosition];
@@ -169,23 +169,23 @@ internal sealed class PackedEntries
         return _arena[newPosition];
     }
 
-    private void Compact()
+    private void CompactArena()
     {
         while (_arena.HasSparse)
         {
-            EmptySparseArray();
+            EvacuateSparseArray();
         }
     }
 
-    private void EmptySparseArray()
+    private void EvacuateSparseArray()
     {
-        foreach (var position in _arena.SparsePositions())
+        foreach (var position in _arena.EnumerateSparsePositions())
         {
             var entry = _arena[position];
             var value = entry.Value;
             var valueLength = entry.HasValue ? value.Length : PackedEntry.NoValue;
-            var index = Find(HashOf(entry.Key), entry.Key);
-            var moved = Move(ref _slots[index], valueLength);
+            var index = FindSlot(HashKey(entry.Key), entry.Key);
+            var moved = RelocateEntry(ref _slots[index], valueLength);
             value.CopyTo(moved.Value);
         }
 

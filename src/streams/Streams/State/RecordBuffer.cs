@@ -33,7 +33,7 @@ internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys,
     private readonly SerdeBytes<TKey> _keys = new(keys, changelog?.Topic ?? name, isKey: true);
     private readonly SerdeBytes<TValue> _values = new(values, changelog?.Topic ?? name, isKey: false);
     private readonly OrderedMap _entries = new();
-    private int _number;
+    private int _sequence;
 
     public string Name => name;
 
@@ -49,13 +49,13 @@ internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys,
         }
 
         LatestMs = Math.Max(LatestMs, record.TimestampMs);
-        _number = (_number + 1) & int.MaxValue;
+        _sequence = (_sequence + 1) & int.MaxValue;
         using var key = _keys.Write(record.Key);
         var storeKey = new byte[KeyOffset + key.Span.Length + sizeof(int)];
         BinaryPrimitives.WriteInt64BigEndian(storeKey.AsSpan(1), record.TimestampMs);
         key.Span.CopyTo(storeKey.AsSpan(KeyOffset));
-        BinaryPrimitives.WriteInt32BigEndian(storeKey.AsSpan(storeKey.Length - sizeof(int)), _number);
-        var value = Write(record, source);
+        BinaryPrimitives.WriteInt32BigEndian(storeKey.AsSpan(storeKey.Length - sizeof(int)), _sequence);
+        var value = SerializeRecord(record, source);
         _entries.Put(storeKey, value);
         changelog?.Write(storeKey, value, record.TimestampMs);
         return true;
@@ -65,14 +65,14 @@ internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys,
     public IReadOnlyList<Buffered<TKey, TValue>> FindUntil(long timestampMs)
     {
         var found = new List<Buffered<TKey, TValue>>();
-        foreach (var (storeKey, value) in _entries.Walk())
+        foreach (var (storeKey, value) in _entries.EnumerateUnlocked())
         {
             if (BinaryPrimitives.ReadInt64BigEndian(storeKey.AsSpan(1)) > timestampMs)
             {
                 break;
             }
 
-            found.Add(Read(storeKey, value));
+            found.Add(DeserializeRecord(storeKey, value));
         }
 
         return found;
@@ -87,7 +87,7 @@ internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys,
     public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs)
     {
         LatestMs = Math.Max(LatestMs, BinaryPrimitives.ReadInt64BigEndian(key[1..]));
-        _number = Math.Max(_number, BinaryPrimitives.ReadInt32BigEndian(key[^sizeof(int)..]));
+        _sequence = Math.Max(_sequence, BinaryPrimitives.ReadInt32BigEndian(key[^sizeof(int)..]));
         if (value is null)
         {
             _entries.Remove(key);
@@ -100,67 +100,67 @@ internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys,
 
     public void Close() => _entries.Close();
 
-    private byte[] Write(in Record<TKey, TValue> record, (TopicPartition Partition, long Offset)? source)
+    private byte[] SerializeRecord(in Record<TKey, TValue> record, (TopicPartition Partition, long Offset)? source)
     {
         var writer = new ArrayBufferWriter<byte>(128);
-        Write(writer, record.TimestampMs);
-        Write(writer, source?.Offset ?? -1);
-        Write(writer, Encoding.UTF8.GetBytes(source?.Partition.Topic ?? ""));
-        Write(writer, source?.Partition.Partition ?? -1);
-        Write(writer, record.Headers.Count);
+        WriteInt64(writer, record.TimestampMs);
+        WriteInt64(writer, source?.Offset ?? -1);
+        WriteBytes(writer, Encoding.UTF8.GetBytes(source?.Partition.Topic ?? ""));
+        WriteInt32(writer, source?.Partition.Partition ?? -1);
+        WriteInt32(writer, record.Headers.Count);
         foreach (var (header, value) in record.Headers)
         {
-            Write(writer, Encoding.UTF8.GetBytes(header));
-            Write(writer, value);
+            WriteBytes(writer, Encoding.UTF8.GetBytes(header));
+            WriteBytes(writer, value);
         }
 
-        Write(writer, (byte[]?)null);
-        Write(writer, (byte[]?)null);
+        WriteBytes(writer, (byte[]?)null);
+        WriteBytes(writer, (byte[]?)null);
         using var bytes = _values.Write(record.Value);
-        Write(writer, bytes.Span.Length);
+        WriteInt32(writer, bytes.Span.Length);
         writer.Write(bytes.Span);
-        Write(writer, 0L);
+        WriteInt64(writer, 0L);
         return writer.WrittenSpan.ToArray();
     }
 
-    private Buffered<TKey, TValue> Read(byte[] storeKey, byte[] value)
+    private Buffered<TKey, TValue> DeserializeRecord(byte[] storeKey, byte[] value)
     {
         var reader = new Reader(value);
-        var timestamp = reader.Long();
-        var offset = reader.Long();
-        var topic = Encoding.UTF8.GetString(reader.Bytes()!);
-        var partition = reader.Int();
-        var headers = new KeyValuePair<string, byte[]?>[reader.Int()];
+        var timestamp = reader.ReadInt64();
+        var offset = reader.ReadInt64();
+        var topic = Encoding.UTF8.GetString(reader.ReadBytes()!);
+        var partition = reader.ReadInt32();
+        var headers = new KeyValuePair<string, byte[]?>[reader.ReadInt32()];
         for (var i = 0; i < headers.Length; i++)
         {
-            headers[i] = new KeyValuePair<string, byte[]?>(Encoding.UTF8.GetString(reader.Bytes()!), reader.Bytes());
+            headers[i] = new KeyValuePair<string, byte[]?>(Encoding.UTF8.GetString(reader.ReadBytes()!), reader.ReadBytes());
         }
 
         // Skip the prior and the old value.
-        reader.Bytes();
-        reader.Bytes();
+        reader.ReadBytes();
+        reader.ReadBytes();
 
         var key = _keys.Read(storeKey.AsSpan(KeyOffset, storeKey.Length - KeyOffset - sizeof(int)));
-        var record = new Record<TKey, TValue>(new Maybe<TKey>(key), new Maybe<TValue>(_values.Read(reader.Bytes())), timestamp, headers);
+        var record = new Record<TKey, TValue>(new Maybe<TKey>(key), new Maybe<TValue>(_values.Read(reader.ReadBytes())), timestamp, headers);
         (TopicPartition, long)? source = partition < 0 ? null : (new TopicPartition(topic, partition), offset);
         return new Buffered<TKey, TValue>(storeKey, record, source);
     }
 
-    private static void Write(ArrayBufferWriter<byte> writer, long value)
+    private static void WriteInt64(ArrayBufferWriter<byte> writer, long value)
     {
         BinaryPrimitives.WriteInt64BigEndian(writer.GetSpan(sizeof(long)), value);
         writer.Advance(sizeof(long));
     }
 
-    private static void Write(ArrayBufferWriter<byte> writer, int value)
+    private static void WriteInt32(ArrayBufferWriter<byte> writer, int value)
     {
         BinaryPrimitives.WriteInt32BigEndian(writer.GetSpan(sizeof(int)), value);
         writer.Advance(sizeof(int));
     }
 
-    private static void Write(ArrayBufferWriter<byte> writer, byte[]? value)
+    private static void WriteBytes(ArrayBufferWriter<byte> writer, byte[]? value)
     {
-        Write(writer, value?.Length ?? -1);
+        WriteInt32(writer, value?.Length ?? -1);
         writer.Write(value);
     }
 
@@ -168,17 +168,17 @@ internal sealed class RecordBuffer<TKey, TValue>(string name, ISerde<TKey> keys,
     {
         private ReadOnlySpan<byte> _rest = bytes;
 
-        public long Long() => BinaryPrimitives.ReadInt64BigEndian(Take(sizeof(long)));
+        public long ReadInt64() => BinaryPrimitives.ReadInt64BigEndian(ConsumeBytes(sizeof(long)));
 
-        public int Int() => BinaryPrimitives.ReadInt32BigEndian(Take(sizeof(int)));
+        public int ReadInt32() => BinaryPrimitives.ReadInt32BigEndian(ConsumeBytes(sizeof(int)));
 
-        public byte[]? Bytes()
+        public byte[]? ReadBytes()
         {
-            var length = Int();
-            return length >= 0 ? Take(length).ToArray() : null;
+            var length = ReadInt32();
+            return length >= 0 ? ConsumeBytes(length).ToArray() : null;
         }
 
-        private ReadOnlySpan<byte> Take(int length)
+        private ReadOnlySpan<byte> ConsumeBytes(int length)
         {
             var taken = _rest[..length];
             _rest = _rest[length..];

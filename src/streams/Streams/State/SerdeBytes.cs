@@ -7,7 +7,7 @@ namespace Milena.Streams;
 /// <remarks>A serde that has to fetch a schema first is waited for. That happens once for each schema.</remarks>
 internal sealed class SerdeBytes<T>(ISerde<T> serde, string topic, bool isKey)
 {
-    private readonly IRecordSerde<T>? _ofRecord = serde as IRecordSerde<T>;
+    private readonly IRecordSerde<T>? _recordSerde = serde as IRecordSerde<T>;
     private ArrayBufferWriter<byte>? _writer;
 
     /// <summary>The bytes belong to the caller until the result is disposed.</summary>
@@ -22,30 +22,30 @@ internal sealed class SerdeBytes<T>(ISerde<T> serde, string topic, bool isKey)
 
     public void WriteTo(T value, IBufferWriter<byte> writer)
     {
-        if (_ofRecord is null)
+        if (_recordSerde is null)
         {
             serde.Write(value, writer);
             return;
         }
 
         var part = new RecordPart(topic, isKey);
-        Wait(_ofRecord.PrepareToWriteAsync(value, part));
-        _ofRecord.Write(value, writer, ref part);
+        WaitUntilPrepared(_recordSerde.PrepareToWriteAsync(value, part));
+        _recordSerde.Write(value, writer, ref part);
     }
 
     public T Read(ReadOnlySpan<byte> bytes, IReadOnlyList<KeyValuePair<string, byte[]?>>? headers = null)
     {
-        if (_ofRecord is null)
+        if (_recordSerde is null)
         {
             return serde.Read(bytes);
         }
 
         var part = new RecordPart(topic, isKey, headers);
-        Wait(_ofRecord.PrepareToReadAsync(bytes, part));
-        return _ofRecord.Read(bytes, part);
+        WaitUntilPrepared(_recordSerde.PrepareToReadAsync(bytes, part));
+        return _recordSerde.Read(bytes, part);
     }
 
-    private void Wait(ValueTask preparing)
+    private void WaitUntilPrepared(ValueTask preparing)
     {
         try
         {

@@ -36,12 +36,12 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
     public Maybe<TValue> Get(TKey key, Window session)
     {
         using var bytes = _keys.Write(key);
-        if (Entries.Get(bytes.Span, session.EndMs) is not { } entry || StartOf(entry) != session.StartMs)
+        if (Entries.Get(bytes.Span, session.EndMs) is not { } entry || ReadStartMs(entry) != session.StartMs)
         {
             return default;
         }
 
-        return new Maybe<TValue>(Read(entry));
+        return new Maybe<TValue>(ReadValue(entry));
     }
 
     /// <summary>The sessions of a key that reach into a span of time, the earliest first.</summary>
@@ -51,13 +51,13 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
         var sessions = new List<(Window Window, TValue Value)>();
         foreach (var (endMs, entry) in Entries.Fetch(bytes.Span, fromMs, long.MaxValue))
         {
-            var startMs = StartOf(entry);
+            var startMs = ReadStartMs(entry);
             if (startMs > toMs)
             {
                 break;
             }
 
-            sessions.Add((new Window(startMs, endMs), Read(entry)));
+            sessions.Add((new Window(startMs, endMs), ReadValue(entry)));
         }
 
         return sessions;
@@ -67,7 +67,7 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
     public IEnumerable<(Windowed<TKey> Key, Maybe<TValue> Value)> FetchAll(long fromMs, long toMs) =>
         Entries.FetchAll(fromMs, toMs)
             .OrderBy(entry => entry.StartMs)
-            .ThenBy(entry => StartOf(entry.Value))
+            .ThenBy(entry => ReadStartMs(entry.Value))
             .Select(entry => DecodeSession(entry.Key, endMs: entry.StartMs, entry.Value));
 
     /// <param name="value">None removes the session.</param>
@@ -78,7 +78,7 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
         if (value.Has)
         {
             using var valueBytes = _values.Write(value.Value);
-            entry = EntryOf(session.StartMs, valueBytes.Span);
+            entry = CreateEntry(session.StartMs, valueBytes.Span);
         }
 
         Entries.Put(keyBytes.Span, session.EndMs, entry);
@@ -100,9 +100,9 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
         var start = BinaryPrimitives.ReadInt64BigEndian(key[^TimeBytes..]);
         if (value is not null)
         {
-            Entries.Put(keyBytes, end, EntryOf(start, value));
+            Entries.Put(keyBytes, end, CreateEntry(start, value));
         }
-        else if (Entries.Get(keyBytes, end) is { } found && StartOf(found) == start)
+        else if (Entries.Get(keyBytes, end) is { } found && ReadStartMs(found) == start)
         {
             // The start must match too: a session that has grown backwards has the same end as the deleted one.
             Entries.Put(keyBytes, end, null);
@@ -119,7 +119,7 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
     IEnumerable<KeyValuePair<Window, TValue>> IReadOnlySessionStore<TKey, TValue>.Fetch(TKey key, DateTimeOffset from, DateTimeOffset to) =>
         Find(key, from.ToUnixTimeMilliseconds(), to.ToUnixTimeMilliseconds()).Select(entry => KeyValuePair.Create(entry.Window, entry.Value));
 
-    private static byte[] EntryOf(long startMs, ReadOnlySpan<byte> value)
+    private static byte[] CreateEntry(long startMs, ReadOnlySpan<byte> value)
     {
         var entry = GC.AllocateUninitializedArray<byte>(TimeBytes + value.Length);
         BinaryPrimitives.WriteInt64BigEndian(entry, startMs);
@@ -127,13 +127,13 @@ internal sealed class SessionStore<TKey, TValue>(string name, WindowEntries entr
         return entry;
     }
 
-    private static long StartOf(byte[] entry) => BinaryPrimitives.ReadInt64BigEndian(entry);
+    private static long ReadStartMs(byte[] entry) => BinaryPrimitives.ReadInt64BigEndian(entry);
 
     private (Windowed<TKey> Key, Maybe<TValue> Value) DecodeSession(byte[] key, long endMs, byte[] entry)
     {
-        var windowedKey = new Windowed<TKey>(_keys.Read(key), new Window(StartOf(entry), endMs));
-        return (windowedKey, new Maybe<TValue>(Read(entry)));
+        var windowedKey = new Windowed<TKey>(_keys.Read(key), new Window(ReadStartMs(entry), endMs));
+        return (windowedKey, new Maybe<TValue>(ReadValue(entry)));
     }
 
-    private TValue Read(byte[] entry) => _values.Read(entry.AsSpan(TimeBytes));
+    private TValue ReadValue(byte[] entry) => _values.Read(entry.AsSpan(TimeBytes));
 }

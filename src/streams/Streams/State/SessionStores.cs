@@ -9,7 +9,7 @@ internal static class SessionStores
     public static StoreDefinition Describe<TKey, TValue>(
         string name, SessionWindows windows, ISerde<TKey> keys, ISerde<TValue> values, Materialized<TKey, TValue>? options, EmitStrategy emit)
     {
-        Stores.RejectOwn(name, options, "sessions");
+        Stores.ThrowIfOwnStore(name, options, "sessions");
         var retention = options?.Retention ?? windows.ClosesAfter;
         if (retention < windows.ClosesAfter)
         {

@@ -26,7 +26,7 @@ internal sealed class SortedEntries : IReadOnlyCollection<KeyValuePair<byte[], b
         _arena = arena;
         _positions = GC.AllocateUninitializedArray<uint>(maxCount);
         ReadOnlySpan<byte> commonPrefix = default;
-        foreach (var position in arena.Positions())
+        foreach (var position in arena.EnumeratePositions())
         {
             var entry = arena[position];
             if (isWanted(entry))

@@ -46,7 +46,7 @@ internal sealed class StateFolder(string directory, string applicationId)
     /// <exception cref="IOException">The disk fails, or has little space. Nothing is left then.</exception>
     public void Save(IPersistentStore store, int partition, StoreCheckpoint checkpoint)
     {
-        var folder = Directory.CreateDirectory(Temporary()).FullName;
+        var folder = Directory.CreateDirectory(CreateTemporaryPath()).FullName;
         try
         {
             // Require twice the heap size to be free: the file is smaller than the heap, and others need the disk too, such as a
@@ -56,7 +56,7 @@ internal sealed class StateFolder(string directory, string applicationId)
                 throw new IOException($"The disk of {_path} has little free space.");
             }
 
-            using (var file = Open(folder, FileMode.CreateNew))
+            using (var file = OpenEntriesFile(folder, FileMode.CreateNew))
             {
                 using var writer = new StateWriter(file, folder);
                 writer.Write($"{Version} {store.Shape}");
@@ -64,15 +64,15 @@ internal sealed class StateFolder(string directory, string applicationId)
                 writer.Write(checkpoint.Offset);
                 writer.Write(checkpoint.At.ToUnixTimeMilliseconds());
                 store.Save(writer);
-                File.WriteAllBytes(Path.Combine(folder, ChecksumFile), ChecksumOf(file));
+                File.WriteAllBytes(Path.Combine(folder, ChecksumFile), ComputeChecksum(file));
             }
 
-            Delete(PathOf(store, partition));
-            Directory.Move(folder, PathOf(store, partition));
+            DeleteIfExists(GetStorePath(store, partition));
+            Directory.Move(folder, GetStorePath(store, partition));
         }
         finally
         {
-            Delete(folder);
+            DeleteIfExists(folder);
         }
     }
 
@@ -89,13 +89,13 @@ internal sealed class StateFolder(string directory, string applicationId)
         }
 
         Directory.CreateDirectory(_path);
-        var folder = Temporary();
+        var folder = CreateTemporaryPath();
         Directory.Move(saved, folder);
         try
         {
-            await using var file = Open(folder, FileMode.Open);
+            await using var file = OpenEntriesFile(folder, FileMode.Open);
             var checksum = await File.ReadAllBytesAsync(Path.Combine(folder, ChecksumFile));
-            if (!ChecksumOf(file).SequenceEqual(checksum))
+            if (!ComputeChecksum(file).SequenceEqual(checksum))
             {
                 throw new InvalidDataException("Its file is damaged.");
             }
@@ -122,7 +122,7 @@ internal sealed class StateFolder(string directory, string applicationId)
         }
         finally
         {
-            Delete(folder);
+            DeleteIfExists(folder);
         }
     }
 
@@ -133,15 +133,15 @@ internal sealed class StateFolder(string directory, string applicationId)
         {
             if (Directory.GetLastWriteTimeUtc(folder) < time)
             {
-                Delete(folder);
+                DeleteIfExists(folder);
             }
         }
     }
 
-    public void DeleteAll() => FindRoots().ForEach(Delete);
+    public void DeleteAll() => FindRoots().ForEach(DeleteIfExists);
 
     /// <summary>Finds a folder by its exact name. Where case is ignored, the path alone may lead to the folder of another name.</summary>
-    private static string? FindExactly(string parent, string name)
+    private static string? FindFolderByExactName(string parent, string name)
     {
         if (!Directory.Exists(Path.Combine(parent, name)))
         {
@@ -151,10 +151,10 @@ internal sealed class StateFolder(string directory, string applicationId)
         return Directory.EnumerateDirectories(parent).FirstOrDefault(folder => Path.GetFileName(folder) == name);
     }
 
-    private static FileStream Open(string folder, FileMode mode) =>
+    private static FileStream OpenEntriesFile(string folder, FileMode mode) =>
         new(Path.Combine(folder, EntriesFile), mode, FileAccess.ReadWrite, FileShare.None, bufferSize: 1 << 16);
 
-    private static byte[] ChecksumOf(FileStream file)
+    private static byte[] ComputeChecksum(FileStream file)
     {
         var hash = new XxHash3();
         file.Position = 0;
@@ -162,7 +162,7 @@ internal sealed class StateFolder(string directory, string applicationId)
         return hash.GetCurrentHash();
     }
 
-    private static void Delete(string folder)
+    private static void DeleteIfExists(string folder)
     {
         if (Directory.Exists(folder))
         {
@@ -171,26 +171,26 @@ internal sealed class StateFolder(string directory, string applicationId)
     }
 
     /// <summary>Releases up to 0.4.0 put the names of applications and stores into paths as they are.</summary>
-    private string? FindEarlierRoot() => FindExactly(directory, $"{applicationId}.state");
+    private string? FindLegacyRoot() => FindFolderByExactName(directory, $"{applicationId}.state");
 
     private List<string> FindRoots()
     {
-        string[] roots = [_path, FindEarlierRoot() ?? _path];
+        string[] roots = [_path, FindLegacyRoot() ?? _path];
         return [.. roots.DistinctBy(root => Path.GetFileName(root)).Where(Directory.Exists)];
     }
 
     private string? FindFolder(IPersistentStore store, int partition)
     {
-        var path = PathOf(store, partition);
+        var path = GetStorePath(store, partition);
         if (Directory.Exists(path))
         {
             return path;
         }
 
-        return FindEarlierRoot() is { } root ? FindExactly(root, $"{store.Name}-{partition}") : null;
+        return FindLegacyRoot() is { } root ? FindFolderByExactName(root, $"{store.Name}-{partition}") : null;
     }
 
-    private string PathOf(IPersistentStore store, int partition) => Path.Combine(_path, $"{FileNames.ToPortable(store.Name)}-{partition}");
+    private string GetStorePath(IPersistentStore store, int partition) => Path.Combine(_path, $"{FileNames.ToPortable(store.Name)}-{partition}");
 
-    private string Temporary() => Path.Combine(_path, $"{Guid.NewGuid():N}.tmp");
+    private string CreateTemporaryPath() => Path.Combine(_path, $"{Guid.NewGuid():N}.tmp");
 }

@@ -6,14 +6,14 @@ namespace Milena.Streams;
 /// <summary>Describes the stores of tables.</summary>
 internal static class Stores
 {
-    public static StoreDefinition KeyValue<TKey, TValue>(
+    public static StoreDefinition DefineKeyValueStore<TKey, TValue>(
         string name, ISerde<TKey> keys, ISerde<TValue> values, Materialized<TKey, TValue>? options, bool isGlobal = false)
     {
         var topicSettings = options?.TopicSettings ?? new Dictionary<string, string>();
         if (options?.History is not null)
         {
-            RejectOwn(name, options, "a history");
-            topicSettings = KeepHistory(options.TopicSettings, options.History.Value);
+            ThrowIfOwnStore(name, options, "a history");
+            topicSettings = WithCompactionLag(options.TopicSettings, options.History.Value);
         }
 
         return new StoreDefinition<KeyValueStore<TKey, TValue>>(name, CreateStore)
@@ -50,7 +50,7 @@ internal static class Stores
     }
 
     /// <exception cref="ArgumentException">The options name a store of the application's own.</exception>
-    public static void RejectOwn<TKey, TValue>(string name, Materialized<TKey, TValue>? options, string feature)
+    public static void ThrowIfOwnStore<TKey, TValue>(string name, Materialized<TKey, TValue>? options, string feature)
     {
         if (options?.OwnStore is not null)
         {
@@ -61,11 +61,11 @@ internal static class Stores
     }
 
     /// <exception cref="ArgumentException">Windows would be gone before they are closed.</exception>
-    public static StoreDefinition Windows<TKey, TValue>(
+    public static StoreDefinition DefineWindowStore<TKey, TValue>(
         string name, Windows windows, ISerde<TKey> keys, ISerde<TValue> values, Materialized<TKey, TValue>? options,
         EmitStrategy emit = EmitStrategy.OnWindowUpdate)
     {
-        RejectOwn(name, options, "windows");
+        ThrowIfOwnStore(name, options, "windows");
         var minRetention = windows.MinRetention;
         var retention = options?.Retention ?? minRetention;
         if (retention < minRetention)
@@ -93,7 +93,7 @@ internal static class Stores
     }
 
     /// <summary>A version may be compacted away only when it is no part of the history any more.</summary>
-    private static Dictionary<string, string> KeepHistory(IReadOnlyDictionary<string, string> settings, TimeSpan history)
+    private static Dictionary<string, string> WithCompactionLag(IReadOnlyDictionary<string, string> settings, TimeSpan history)
     {
         var lag = history + TimeSpan.FromDays(1);
         var extended = new Dictionary<string, string>(settings);

@@ -10,8 +10,8 @@ internal sealed class SuppressBuffer<TKey, TValue>(
     private readonly SerdeBytes<TKey> _keys = new(keys, changelog?.Topic ?? name, isKey: true);
     private readonly SerdeBytes<TValue> _values = new(values, changelog?.Topic ?? name, isKey: false);
 
-    /// <summary>Keys whose entries have changed since the last <see cref="Log"/>.</summary>
-    private readonly HashSet<byte[]> _changed = new(ByteKeys.Instance);
+    /// <summary>Keys whose entries have changed since the last <see cref="WriteToChangelog"/>.</summary>
+    private readonly HashSet<byte[]> _dirtyKeys = new(ByteKeys.Instance);
 
     public string Name => name;
 
@@ -20,7 +20,7 @@ internal sealed class SuppressBuffer<TKey, TValue>(
     public long SizeBytes => entries.SizeBytes;
 
     /// <summary>Null while the buffer has changes that its changelog lacks.</summary>
-    public string? Shape => _changed.Count == 0 ? entries.GetType().Name : null;
+    public string? Shape => _dirtyKeys.Count == 0 ? entries.GetType().Name : null;
 
     /// <summary>The time of the entry that leaves next; null if none waits.</summary>
     public long? FirstTimeMs => entries.FirstTimeMs;
@@ -30,7 +30,7 @@ internal sealed class SuppressBuffer<TKey, TValue>(
     {
         using var keyBytes = _keys.Write(record.Key);
         var buffered = entries.Get(keyBytes.Span);
-        var old = Write(record.Value.Old);
+        var old = SerializeValue(record.Value.Old);
         var leavesAt = timeMs;
         var prior = old;
         if (buffered is not null)
@@ -38,9 +38,9 @@ internal sealed class SuppressBuffer<TKey, TValue>(
             prior = BufferedChange.Read(buffered, out leavesAt).Prior;
         }
 
-        var change = new BufferedChange(context.Source, record.TimestampMs, record.Headers, prior, old, Write(record.Value.New));
-        entries.Put(keyBytes.Span, leavesAt, change.Write(leavesAt), change.SizeWith(keyBytes.Span.Length));
-        Changed(keyBytes.Span);
+        var change = new BufferedChange(context.Source, record.TimestampMs, record.Headers, prior, old, SerializeValue(record.Value.New));
+        entries.Put(keyBytes.Span, leavesAt, change.Write(leavesAt), change.EstimateSize(keyBytes.Span.Length));
+        MarkDirty(keyBytes.Span);
     }
 
     /// <summary>The entry that leaves next, and where its record came from.</summary>
@@ -49,7 +49,7 @@ internal sealed class SuppressBuffer<TKey, TValue>(
         var (_, keyBytes, value) = entries.First ?? throw new InvalidOperationException("Nothing waits.");
         var buffered = BufferedChange.Read(value, out _);
         var key = new Maybe<TKey>(_keys.Read(keyBytes));
-        var change = new Maybe<Change<TValue>>(new Change<TValue>(Read(buffered.New), Read(buffered.Old)));
+        var change = new Maybe<Change<TValue>>(new Change<TValue>(DeserializeValue(buffered.New), DeserializeValue(buffered.Old)));
         var record = new Record<TKey, Change<TValue>>(key, change, buffered.TimestampMs, buffered.Headers);
         return (record, buffered.Source);
     }
@@ -59,7 +59,7 @@ internal sealed class SuppressBuffer<TKey, TValue>(
         if (entries.First is { } first)
         {
             entries.Remove(first.Key);
-            Changed(first.Key);
+            MarkDirty(first.Key);
         }
     }
 
@@ -75,27 +75,27 @@ internal sealed class SuppressBuffer<TKey, TValue>(
             return false;
         }
 
-        prior = Read(BufferedChange.Read(buffered, out _).Prior);
+        prior = DeserializeValue(BufferedChange.Read(buffered, out _).Prior);
         return true;
     }
 
     /// <summary>Writes the changes to the changelog. An entry that was added and removed since the last call is written as a tombstone.</summary>
-    public void Log()
+    public void WriteToChangelog()
     {
-        if (changelog is null || _changed.Count == 0)
+        if (changelog is null || _dirtyKeys.Count == 0)
         {
             return;
         }
 
         var now = context.Time.GetUtcNow().ToUnixTimeMilliseconds();
-        foreach (var key in _changed)
+        foreach (var key in _dirtyKeys)
         {
             var buffered = entries.Get(key);
             var headers = buffered is null ? null : BufferedChange.Version;
             changelog.Write(key, buffered?.AsMemory(), now, headers);
         }
 
-        _changed.Clear();
+        _dirtyKeys.Clear();
     }
 
     public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs)
@@ -107,7 +107,7 @@ internal sealed class SuppressBuffer<TKey, TValue>(
         }
 
         var change = BufferedChange.Read(value, out var leavesAt);
-        entries.Put(key, leavesAt, value, change.SizeWith(key.Length));
+        entries.Put(key, leavesAt, value, change.EstimateSize(key.Length));
     }
 
     public void Save(StateWriter writer) => entries.Save(writer);
@@ -116,15 +116,15 @@ internal sealed class SuppressBuffer<TKey, TValue>(
 
     public void Close() => entries.Close();
 
-    private void Changed(ReadOnlySpan<byte> key)
+    private void MarkDirty(ReadOnlySpan<byte> key)
     {
         if (changelog is not null)
         {
-            _changed.GetAlternateLookup<ReadOnlySpan<byte>>().Add(key);
+            _dirtyKeys.GetAlternateLookup<ReadOnlySpan<byte>>().Add(key);
         }
     }
 
-    private byte[]? Write(in Maybe<TValue> value)
+    private byte[]? SerializeValue(in Maybe<TValue> value)
     {
         if (!value.Has)
         {
@@ -135,5 +135,5 @@ internal sealed class SuppressBuffer<TKey, TValue>(
         return bytes.Span.ToArray();
     }
 
-    private Maybe<TValue> Read(byte[]? bytes) => bytes is null ? default : new Maybe<TValue>(_values.Read(bytes));
+    private Maybe<TValue> DeserializeValue(byte[]? bytes) => bytes is null ? default : new Maybe<TValue>(_values.Read(bytes));
 }

@@ -44,7 +44,7 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
     public void Add(TKey key, long timestampMs, bool isThis, ReadOnlySpan<byte> value, long recordTimeMs)
     {
         NextMs = Math.Min(NextMs, timestampMs);
-        var storeKey = KeyOf(key, timestampMs, isThis);
+        var storeKey = CreateStoreKey(key, timestampMs, isThis);
         var list = AppendElement(_entries.Get(storeKey) ?? EmptyList, storeKey[SideOffset], value);
         _entries.Put(storeKey, list);
         changelog?.Write(storeKey, list, recordTimeMs);
@@ -53,7 +53,7 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
     /// <summary>Removes the records that have found a partner.</summary>
     public void Remove(TKey key, long timestampMs, bool isThis, long recordTimeMs)
     {
-        var storeKey = KeyOf(key, timestampMs, isThis);
+        var storeKey = CreateStoreKey(key, timestampMs, isThis);
         if (_entries.Get(storeKey) is not null)
         {
             Remove(storeKey, recordTimeMs);
@@ -71,7 +71,7 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
     /// <param name="otherMs">As <paramref name="thisMs"/>, for the other side.</param>
     public IReadOnlyList<Unmatched<TKey>> FindClosed(long nowMs, long thisMs, long otherMs)
     {
-        var entries = _entries.Walk().Select(pair => new Waiting(pair.Key, pair.Value));
+        var entries = _entries.EnumerateUnlocked().Select(pair => new Waiting(pair.Key, pair.Value));
         NextMs = FindNextSearchMs(entries, IsClosed);
 
         var shorterWaitMs = Math.Min(thisMs, otherMs);
@@ -87,7 +87,7 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
             if (IsClosed(entry))
             {
                 var key = _keys.Read(entry.Key.AsSpan(KeyOffset));
-                closed.Add(new Unmatched<TKey>(entry.Key, key, entry.TimestampMs, entry.IsThis, ValuesOf(entry.List)));
+                closed.Add(new Unmatched<TKey>(entry.Key, key, entry.TimestampMs, entry.IsThis, ReadValues(entry.List)));
             }
         }
 
@@ -154,7 +154,7 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
         return extended;
     }
 
-    private static List<byte[]> ValuesOf(byte[] list)
+    private static List<byte[]> ReadValues(byte[] list)
     {
         var values = new List<byte[]>();
         var rest = list.AsSpan(ElementsOffset);
@@ -168,7 +168,7 @@ internal sealed class UnmatchedStore<TKey>(string name, ISerde<TKey> keys, Chang
         return values;
     }
 
-    private byte[] KeyOf(TKey key, long timestampMs, bool isThis)
+    private byte[] CreateStoreKey(TKey key, long timestampMs, bool isThis)
     {
         using var bytes = _keys.Write(key);
         var storeKey = new byte[KeyOffset + bytes.Span.Length];

@@ -16,7 +16,7 @@ internal sealed class VersionedStore<TKey, TValue>(
     public override Stamped<TValue> GetAsOf(TKey key, long timestampMs)
     {
         using var bytes = Keys.Write(key);
-        return _versions.Find(bytes.Span, timestampMs) is { } found ? Read(found) : default;
+        return _versions.Find(bytes.Span, timestampMs) is { } found ? DecodeEntry(found) : default;
     }
 
     public override IReadOnlyList<Versioned<TValue>> VersionsOf(TKey key, DateTimeOffset? from = null, DateTimeOffset? to = null)
@@ -24,7 +24,7 @@ internal sealed class VersionedStore<TKey, TValue>(
         using var bytes = Keys.Write(key);
         var fromMs = from?.ToUnixTimeMilliseconds() ?? long.MinValue;
         var toMs = to?.ToUnixTimeMilliseconds() ?? long.MaxValue;
-        return _versions.Between(bytes.Span, fromMs, toMs).ConvertAll(version => DecodeVersion(version.Entry, version.UntilMs));
+        return _versions.FindBetween(bytes.Span, fromMs, toMs).ConvertAll(version => DecodeVersion(version.Entry, version.UntilMs));
     }
 
     public override void RestoreBorrowed(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, long timestampMs) =>
@@ -79,7 +79,7 @@ internal sealed class VersionedStore<TKey, TValue>(
 
     private Versioned<TValue> DecodeVersion(byte[] entry, long? untilMs)
     {
-        var stamped = Read(entry);
+        var stamped = DecodeEntry(entry);
         DateTimeOffset? until = untilMs is null ? null : DateTimeOffset.FromUnixTimeMilliseconds(untilMs.Value);
         return new Versioned<TValue>(stamped.Value, DateTimeOffset.FromUnixTimeMilliseconds(stamped.TimestampMs), until);
     }
@@ -87,11 +87,11 @@ internal sealed class VersionedStore<TKey, TValue>(
     /// <summary>Every version is written, as all are part of the history.</summary>
     private protected override void Log(Changelog changelog, ReadOnlyMemory<byte> key, byte[]? entry, long timestampMs, PutResult result)
     {
-        changelog.WriteEach(key, entry?.AsMemory(TimeBytes), timestampMs);
+        changelog.WriteUnbuffered(key, entry?.AsMemory(TimeBytes), timestampMs);
         if (result != PutResult.Latest)
         {
             // Write the latest value again afterwards, because compaction keeps only a key's last record.
-            var (fromMs, latest) = _versions.LatestOf(key.Span);
+            var (fromMs, latest) = _versions.GetLatest(key.Span);
             changelog.WriteLast(key.Span, latest?.AsMemory(TimeBytes), fromMs);
         }
     }

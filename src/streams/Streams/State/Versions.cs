@@ -28,7 +28,7 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
     /// <summary>The entries that have to be put before the next sweep, so that reading all keys from the disk costs little for each.</summary>
     private long _putsBeforeSweep;
 
-    private long FirstMs => _latestMs - historyMs;
+    private long HistoryStartMs => _latestMs - historyMs;
 
     /// <param name="entry">Null says that the key has no value from then on.</param>
     /// <param name="isRestored">
@@ -39,7 +39,7 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
     {
         lock (_lock)
         {
-            var isBeforeHistory = fromMs < FirstMs;
+            var isBeforeHistory = fromMs < HistoryStartMs;
             if (isBeforeHistory && !isRestored)
             {
                 return PutResult.Refused;
@@ -47,22 +47,22 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
 
             // Refused entries are in the changelog too, and the latest value follows them only if the task reached its next commit. So do not let
             // them replace a known value.
-            if (isBeforeHistory && Get(key) is { IsDoubtful: false })
+            if (isBeforeHistory && GetVersions(key) is { IsDoubtful: false })
             {
                 return PutResult.Refused;
             }
 
             _latestMs = Math.Max(_latestMs, fromMs);
-            Sweep();
+            SweepIfDue();
             // Compaction may have removed the value that was originally accepted. Of the remaining old records, the last one counts.
-            var known = isBeforeHistory ? null : Get(key);
+            var known = isBeforeHistory ? null : GetVersions(key);
             var versions = known ?? new KeyVersions();
             versions.IsDoubtful = isBeforeHistory;
             var isLatest = versions.Put(fromMs, entry);
-            versions.Trim(FirstMs);
+            versions.Trim(HistoryStartMs);
             if (known is null || growing is not null)
             {
-                Set(key, versions);
+                SetVersions(key, versions);
             }
 
             return isLatest ? PutResult.Latest : PutResult.Older;
@@ -74,29 +74,29 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
     {
         lock (_lock)
         {
-            if (Get(key) is not { } versions)
+            if (GetVersions(key) is not { } versions)
             {
                 return null;
             }
 
-            var index = versions.LastUntil(atMs);
+            var index = versions.FindVersionAt(atMs);
             if (index < 0)
             {
                 return null;
             }
 
             var isLatest = index == versions.Count - 1;
-            return isLatest || atMs >= FirstMs ? versions[index].Entry : null;
+            return isLatest || atMs >= HistoryStartMs ? versions[index].Entry : null;
         }
     }
 
     /// <summary>The entries that held between two times, both included, and within the history. Each has the time at which it ended.</summary>
-    public List<(byte[] Entry, long? UntilMs)> Between(ReadOnlySpan<byte> key, long fromMs, long toMs)
+    public List<(byte[] Entry, long? UntilMs)> FindBetween(ReadOnlySpan<byte> key, long fromMs, long toMs)
     {
         lock (_lock)
         {
             var found = new List<(byte[], long?)>();
-            if (fromMs > toMs || Get(key) is not { } versions)
+            if (fromMs > toMs || GetVersions(key) is not { } versions)
             {
                 return found;
             }
@@ -104,7 +104,7 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
             for (var i = 0; i < versions.Count && versions[i].FromMs <= toMs; i++)
             {
                 long? untilMs = i + 1 < versions.Count ? versions[i + 1].FromMs : null;
-                var reachesIntoRange = untilMs is null || untilMs > Math.Max(fromMs, FirstMs);
+                var reachesIntoRange = untilMs is null || untilMs > Math.Max(fromMs, HistoryStartMs);
                 if (reachesIntoRange && versions[i].Entry is { } entry)
                 {
                     found.Add((entry, untilMs));
@@ -116,11 +116,11 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
     }
 
     /// <summary>A key's last entry and the time from which it is valid. For an unknown key: no value, since the start of the history.</summary>
-    public (long FromMs, byte[]? Entry) LatestOf(ReadOnlySpan<byte> key)
+    public (long FromMs, byte[]? Entry) GetLatest(ReadOnlySpan<byte> key)
     {
         lock (_lock)
         {
-            return Get(key) is { } versions ? versions[^1] : (Math.Max(0, FirstMs), null);
+            return GetVersions(key) is { } versions ? versions[^1] : (Math.Max(0, HistoryStartMs), null);
         }
     }
 
@@ -170,7 +170,7 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
         }
     }
 
-    private KeyVersions? Get(ReadOnlySpan<byte> key)
+    private KeyVersions? GetVersions(ReadOnlySpan<byte> key)
     {
         if (growing is not null)
         {
@@ -181,7 +181,7 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
     }
 
     /// <param name="versions">Null removes the key.</param>
-    private void Set(ReadOnlySpan<byte> key, KeyVersions? versions)
+    private void SetVersions(ReadOnlySpan<byte> key, KeyVersions? versions)
     {
         var inMemory = _inMemory.GetAlternateLookup<ReadOnlySpan<byte>>();
         if (growing is not null)
@@ -199,7 +199,7 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
     }
 
     /// <summary>Trims all keys, each time that a quarter of the history has passed.</summary>
-    private void Sweep()
+    private void SweepIfDue()
     {
         _putsBeforeSweep--;
         var sweepIntervalMs = Math.Max(1, historyMs / 4);
@@ -213,18 +213,18 @@ internal sealed class Versions(long historyMs, Generations<KeyVersions, KeyVersi
         // Neither enumeration is disturbed by these changes.
         foreach (var (key, versions) in growing?.Scan(null, null) ?? _inMemory)
         {
-            var isTrimmed = versions.Trim(FirstMs);
-            var isExpiredTombstone = versions is [(var fromMs, null)] && fromMs < FirstMs;
+            var isTrimmed = versions.Trim(HistoryStartMs);
+            var isExpiredTombstone = versions is [(var fromMs, null)] && fromMs < HistoryStartMs;
             if (isExpiredTombstone)
             {
-                Set(key, null);
+                SetVersions(key, null);
             }
             else if (growing is not null)
             {
                 _putsBeforeSweep++;
                 if (isTrimmed)
                 {
-                    Set(key, versions);
+                    SetVersions(key, versions);
                 }
             }
         }

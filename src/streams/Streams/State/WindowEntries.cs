@@ -23,17 +23,17 @@ internal abstract class WindowEntries(long retentionMs)
     protected Lock Lock { get; } = new();
 
     /// <summary>What <see cref="FirstMs"/> would be with a later limit.</summary>
-    public long FirstAt(long limitMs) => Math.Max(ReachedMs, Math.Min(_latestMs, limitMs)) - retentionMs + 1;
+    public long GetFirstMsAt(long limitMs) => Math.Max(ReachedMs, Math.Min(_latestMs, limitMs)) - retentionMs + 1;
 
     /// <summary>Keeps all entries within the retention of this time, even if later windows are added.</summary>
-    public void Limit(long timeMs)
+    public void SetExpiryLimit(long timeMs)
     {
         if (timeMs != _limitMs)
         {
             lock (Lock)
             {
                 _limitMs = timeMs;
-                Take(_latestMs);
+                TryAdmitWindow(_latestMs);
             }
         }
     }
@@ -86,7 +86,7 @@ internal abstract class WindowEntries(long retentionMs)
 
     /// <summary>Advances the time to a window's start, and removes expired entries. Called under the lock.</summary>
     /// <returns>False for a window that is too old itself.</returns>
-    protected bool Take(long startMs)
+    protected bool TryAdmitWindow(long startMs)
     {
         _latestMs = Math.Max(_latestMs, startMs);
         ReachedMs = Math.Max(ReachedMs, Math.Min(_latestMs, _limitMs));
@@ -104,7 +104,7 @@ internal abstract class WindowEntries(long retentionMs)
 /// </param>
 internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = false) : WindowEntries(retentionMs)
 {
-    private readonly SortedSet<(long StartMs, byte[]? Key)>? _byTime = isOrderedByTime ? new(WindowOrder.Instance) : null;
+    private readonly SortedSet<(long StartMs, byte[]? Key)>? _timeIndex = isOrderedByTime ? new(WindowOrder.Instance) : null;
     private readonly Dictionary<byte[], List<(long StartMs, byte[] Value)>> _byKey = new(ByteKeys.Instance);
     private long _sweptMs = -1;
 
@@ -117,7 +117,7 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
     {
         lock (Lock)
         {
-            if (startMs < FirstMs || Find(key) is not { } windows)
+            if (startMs < FirstMs || FindWindows(key) is not { } windows)
             {
                 return null;
             }
@@ -130,12 +130,12 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
     {
         lock (Lock)
         {
-            if (!Take(startMs))
+            if (!TryAdmitWindow(startMs))
             {
                 return false;
             }
 
-            var windows = Find(key);
+            var windows = FindWindows(key);
             if (windows is null)
             {
                 if (value is null)
@@ -146,16 +146,16 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
                 windows = AddKey(key);
             }
 
-            Size?.Add(SizeOf(value) - SizeOf(FindValue(windows, startMs)));
+            Size?.Add(EstimateValueBytes(value) - EstimateValueBytes(FindValue(windows, startMs)));
             var countBefore = windows.Count;
             windows.PutWindow(startMs, value);
             if (windows.Count < countBefore)
             {
-                _byTime?.Remove((startMs, key.ToArray()));
+                _timeIndex?.Remove((startMs, key.ToArray()));
             }
             else if (windows.Count > countBefore)
             {
-                _byTime?.Add((startMs, KeyIn(_byKey, key)));
+                _timeIndex?.Add((startMs, GetStoredKey(_byKey, key)));
             }
 
             return true;
@@ -166,19 +166,19 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
     {
         lock (Lock)
         {
-            if (!Take(startMs))
+            if (!TryAdmitWindow(startMs))
             {
                 return;
             }
 
-            var windows = Find(key);
+            var windows = FindWindows(key);
             if (windows is null)
             {
                 windows = AddKey(key);
             }
 
             var copy = value.ToArray();
-            Size?.Add(SizeOf(copy));
+            Size?.Add(EstimateValueBytes(copy));
             windows.AddWindow(startMs, copy);
         }
     }
@@ -188,7 +188,7 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
         lock (Lock)
         {
             var firstMs = Math.Max(fromMs, FirstMs);
-            if (firstMs > toMs || Find(key) is not { } windows)
+            if (firstMs > toMs || FindWindows(key) is not { } windows)
             {
                 return [];
             }
@@ -208,10 +208,10 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
                 return [];
             }
 
-            if (_byTime is not null)
+            if (_timeIndex is not null)
             {
-                return [.. _byTime.GetViewBetween((firstMs, []), (toMs, null))
-                    .Select(window => (window.Key!, window.StartMs, ValueOf(window.Key!, window.StartMs)))];
+                return [.. _timeIndex.GetViewBetween((firstMs, []), (toMs, null))
+                    .Select(window => (window.Key!, window.StartMs, GetIndexedValue(window.Key!, window.StartMs)))];
             }
 
             found = [];
@@ -237,7 +237,7 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
         {
             Size?.Set(0);
             _byKey.Clear();
-            _byTime?.Clear();
+            _timeIndex?.Clear();
         }
     }
 
@@ -262,23 +262,23 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
         {
             var key = reader.ReadBytes()!;
             var count = reader.ReadInt32();
-            Size?.Add(SizeOfKey(key));
+            Size?.Add(EstimateKeyBytes(key));
             var windows = new List<(long StartMs, byte[] Value)>(count);
             _byKey[key] = windows;
             for (var i = 0; i < count; i++)
             {
                 windows.Add((reader.ReadInt64(), reader.ReadBytes()!));
-                Size?.Add(SizeOf(windows[i].Value));
-                _byTime?.Add((windows[i].StartMs, key));
+                Size?.Add(EstimateValueBytes(windows[i].Value));
+                _timeIndex?.Add((windows[i].StartMs, key));
             }
         }
     }
 
     /// <summary>Returns the key array that the dictionary already holds, so that the index needs no copy.</summary>
-    private static byte[] KeyIn(Dictionary<byte[], List<(long StartMs, byte[] Value)>> byKey, ReadOnlySpan<byte> key) =>
+    private static byte[] GetStoredKey(Dictionary<byte[], List<(long StartMs, byte[] Value)>> byKey, ReadOnlySpan<byte> key) =>
         byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out var storedKey, out _) ? storedKey : key.ToArray();
 
-    private static long SizeOfKey(ReadOnlySpan<byte> key) => StoreSize.Of(key, []);
+    private static long EstimateKeyBytes(ReadOnlySpan<byte> key) => StoreSize.EstimateEntryBytes(key, []);
 
     private static byte[]? FindValue(List<(long StartMs, byte[] Value)> windows, long startMs)
     {
@@ -288,30 +288,30 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
 
     private List<(long StartMs, byte[] Value)> AddKey(ReadOnlySpan<byte> key)
     {
-        Size?.Add(SizeOfKey(key));
+        Size?.Add(EstimateKeyBytes(key));
         var windows = new List<(long StartMs, byte[] Value)>(1);
         _byKey.GetAlternateLookup<ReadOnlySpan<byte>>()[key] = windows;
         return windows;
     }
 
-    private long SizeOf(byte[]? value)
+    private long EstimateValueBytes(byte[]? value)
     {
         if (value is null)
         {
             return 0;
         }
 
-        var overheadBytes = _byTime is null ? StateMemory.EntryBytes / 2 : StateMemory.EntryBytes;
+        var overheadBytes = _timeIndex is null ? StateMemory.EntryBytes / 2 : StateMemory.EntryBytes;
         return value.LongLength + overheadBytes;
     }
 
-    private byte[] ValueOf(byte[] key, long startMs)
+    private byte[] GetIndexedValue(byte[] key, long startMs)
     {
         var windows = _byKey[key];
         return windows[windows.IndexOfWindow(startMs)].Value;
     }
 
-    private List<(long StartMs, byte[] Value)>? Find(ReadOnlySpan<byte> key) =>
+    private List<(long StartMs, byte[] Value)>? FindWindows(ReadOnlySpan<byte> key) =>
         _byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out var windows) ? windows : null;
 
     /// <summary>Removes what is too old, each time that a quarter of the retention has passed.</summary>
@@ -323,22 +323,22 @@ internal sealed class MemoryWindows(long retentionMs, bool isOrderedByTime = fal
         }
 
         _sweptMs = ReachedMs;
-        while (_byTime?.Min is { Key: not null } earliest && earliest.StartMs < FirstMs)
+        while (_timeIndex?.Min is { Key: not null } earliest && earliest.StartMs < FirstMs)
         {
-            _byTime.Remove(earliest);
+            _timeIndex.Remove(earliest);
         }
 
         foreach (var (key, windows) in _byKey)
         {
             for (var i = 0; Size is not null && i < windows.Count && windows[i].StartMs < FirstMs; i++)
             {
-                Size.Add(-SizeOf(windows[i].Value));
+                Size.Add(-EstimateValueBytes(windows[i].Value));
             }
 
             windows.RemoveBefore(FirstMs);
             if (windows.Count == 0)
             {
-                Size?.Add(-SizeOfKey(key));
+                Size?.Add(-EstimateKeyBytes(key));
                 // Removing does not disturb the enumeration.
                 _byKey.Remove(key);
             }

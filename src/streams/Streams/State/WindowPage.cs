@@ -15,15 +15,15 @@ internal sealed class WindowPage : IDiskFormat<WindowPage>
 {
     public const int HeaderBytes = sizeof(long) + sizeof(int);
 
-    private int _bytes;
+    private int _serializedBytes;
 
     public List<(long StartMs, byte[] Value)> Windows { get; } = new(1);
 
-    public static int SizeOf(WindowPage value) => value._bytes;
+    public static int SizeOf(WindowPage value) => value._serializedBytes;
 
     public static byte[] Write(WindowPage value)
     {
-        var bytes = GC.AllocateUninitializedArray<byte>(value._bytes);
+        var bytes = GC.AllocateUninitializedArray<byte>(value._serializedBytes);
         var rest = bytes.AsSpan();
         foreach (var (startMs, window) in value.Windows)
         {
@@ -68,7 +68,7 @@ internal sealed class WindowPage : IDiskFormat<WindowPage>
     public void AddAll(ReadOnlySpan<byte> bytes)
     {
         ReadWindows(bytes, long.MinValue, long.MaxValue, Windows);
-        _bytes += bytes.Length;
+        _serializedBytes += bytes.Length;
     }
 
     /// <summary>Removes the windows before a time once they are half of the page, since a removal shifts all others.</summary>
@@ -81,7 +81,7 @@ internal sealed class WindowPage : IDiskFormat<WindowPage>
 
         for (var i = 0; i < Windows.Count && Windows[i].StartMs < firstMs; i++)
         {
-            _bytes -= HeaderBytes + Windows[i].Value.Length;
+            _serializedBytes -= HeaderBytes + Windows[i].Value.Length;
         }
 
         Windows.RemoveBefore(firstMs);
@@ -95,13 +95,13 @@ internal sealed class WindowPage : IDiskFormat<WindowPage>
         var index = Windows.IndexOfWindow(startMs);
         if (index >= 0)
         {
-            _bytes -= HeaderBytes + Windows[index].Value.Length;
+            _serializedBytes -= HeaderBytes + Windows[index].Value.Length;
         }
 
         Windows.PutWindow(startMs, value);
         if (value is not null)
         {
-            _bytes += HeaderBytes + value.Length;
+            _serializedBytes += HeaderBytes + value.Length;
         }
 
         return Windows.Count != count;
@@ -110,6 +110,6 @@ internal sealed class WindowPage : IDiskFormat<WindowPage>
     public void Add(long startMs, byte[] value)
     {
         Windows.AddWindow(startMs, value);
-        _bytes += HeaderBytes + value.Length;
+        _serializedBytes += HeaderBytes + value.Length;
     }
 }

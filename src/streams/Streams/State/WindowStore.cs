@@ -12,7 +12,7 @@ internal sealed class WindowStore<TKey, TValue>(
     private const int TimeBytes = HeadroomBytes.Headroom;
 
     /// <summary>The suffix of a changelog key: the window's beginning, and a number that is 0 where a window has one value.</summary>
-    private const int WindowBytes = sizeof(long) + sizeof(int);
+    private const int KeySuffixBytes = sizeof(long) + sizeof(int);
 
     private readonly SerdeBytes<TKey> _keys = new(keys, changelog?.Topic ?? name, isKey: true);
     private readonly SerdeBytes<TValue> _values = new(values, changelog?.Topic ?? name, isKey: false);
@@ -22,7 +22,7 @@ internal sealed class WindowStore<TKey, TValue>(
     public Stamped<TValue> Get(TKey key, long startMs)
     {
         using var bytes = _keys.Write(key);
-        return Entries.Get(bytes.Span, startMs) is { } found ? Read(found) : default;
+        return Entries.Get(bytes.Span, startMs) is { } found ? DecodeEntry(found) : default;
     }
 
     /// <param name="value">None removes the window's value.</param>
@@ -33,13 +33,13 @@ internal sealed class WindowStore<TKey, TValue>(
         if (value.Has)
         {
             using var valueBytes = _values.Write(value.Value);
-            entry = Stamp(valueBytes.Span, timestampMs);
+            entry = PrependTimestamp(valueBytes.Span, timestampMs);
         }
 
         Entries.Put(keyBytes.Span, startMs, entry);
         if (Changelog is not null)
         {
-            var windowedKey = new byte[keyBytes.Span.Length + WindowBytes];
+            var windowedKey = new byte[keyBytes.Span.Length + KeySuffixBytes];
             keyBytes.Span.CopyTo(windowedKey);
             BinaryPrimitives.WriteInt64BigEndian(windowedKey.AsSpan(keyBytes.Span.Length), startMs);
             Changelog.Write(windowedKey, entry?.AsMemory(TimeBytes), timestampMs, isKept: true);
@@ -50,16 +50,16 @@ internal sealed class WindowStore<TKey, TValue>(
     public IReadOnlyList<(long StartMs, Stamped<TValue> Value)> Fetch(TKey key, long fromMs, long toMs)
     {
         using var bytes = _keys.Write(key);
-        return [.. Entries.Fetch(bytes.Span, fromMs, toMs).Select(entry => (entry.StartMs, Read(entry.Value)))];
+        return [.. Entries.Fetch(bytes.Span, fromMs, toMs).Select(entry => (entry.StartMs, DecodeEntry(entry.Value)))];
     }
 
     /// <summary>All values of windows that begin between two times, both included.</summary>
     public IEnumerable<(Windowed<TKey> Key, Stamped<TValue> Value)> FetchAll(long fromMs, long toMs) =>
-        Entries.FetchAll(fromMs, toMs).Select(entry => (new Windowed<TKey>(_keys.Read(entry.Key), WindowAt(entry.StartMs)), Read(entry.Value)));
+        Entries.FetchAll(fromMs, toMs).Select(entry => (new Windowed<TKey>(_keys.Read(entry.Key), CreateWindow(entry.StartMs)), DecodeEntry(entry.Value)));
 
     public void Restore(ReadOnlySpan<byte> key, byte[]? value, long timestampMs)
     {
-        var entry = value is null ? null : Stamp(value, timestampMs);
+        var entry = value is null ? null : PrependTimestamp(value, timestampMs);
         RestoreEntry(key, entry);
     }
 
@@ -85,12 +85,12 @@ internal sealed class WindowStore<TKey, TValue>(
 
     IEnumerable<KeyValuePair<DateTimeOffset, TValue>> IReadOnlyWindowStore<TKey, TValue>.Fetch(TKey key, DateTimeOffset from, DateTimeOffset to) =>
         Fetch(key, from.ToUnixTimeMilliseconds(), to.ToUnixTimeMilliseconds())
-            .Select(entry => KeyValuePair.Create(WindowAt(entry.StartMs).Start, entry.Value.Value));
+            .Select(entry => KeyValuePair.Create(CreateWindow(entry.StartMs).Start, entry.Value.Value));
 
     IEnumerable<KeyValuePair<Windowed<TKey>, TValue>> IReadOnlyWindowStore<TKey, TValue>.FetchAll(DateTimeOffset from, DateTimeOffset to) =>
         FetchAll(from.ToUnixTimeMilliseconds(), to.ToUnixTimeMilliseconds()).Select(entry => KeyValuePair.Create(entry.Key, entry.Value.Value));
 
-    private static byte[] Stamp(ReadOnlySpan<byte> value, long timestampMs)
+    private static byte[] PrependTimestamp(ReadOnlySpan<byte> value, long timestampMs)
     {
         var entry = GC.AllocateUninitializedArray<byte>(TimeBytes + value.Length);
         BinaryPrimitives.WriteInt64BigEndian(entry, timestampMs);
@@ -100,13 +100,13 @@ internal sealed class WindowStore<TKey, TValue>(
 
     private void RestoreEntry(ReadOnlySpan<byte> changelogKey, byte[]? entry)
     {
-        var key = changelogKey[..^WindowBytes];
-        var startMs = BinaryPrimitives.ReadInt64BigEndian(changelogKey[^WindowBytes..]);
+        var key = changelogKey[..^KeySuffixBytes];
+        var startMs = BinaryPrimitives.ReadInt64BigEndian(changelogKey[^KeySuffixBytes..]);
         Entries.Put(key, startMs, entry);
     }
 
-    private Window WindowAt(long startMs) => new(startMs, Milliseconds.Add(startMs, Milliseconds.Of(size)));
+    private Window CreateWindow(long startMs) => new(startMs, Milliseconds.Add(startMs, Milliseconds.Of(size)));
 
-    private Stamped<TValue> Read(byte[] entry) =>
+    private Stamped<TValue> DecodeEntry(byte[] entry) =>
         new(new Maybe<TValue>(_values.Read(entry.AsSpan(TimeBytes))), BinaryPrimitives.ReadInt64BigEndian(entry));
 }

@@ -34,20 +34,20 @@ internal sealed class GlobalTableDefinition(string name, Func<Node> create) : No
 internal sealed class TopicNames(string applicationId, IReadOnlySet<string> internalTopics)
 {
     /// <summary>Matches the application's internal topics, including those of earlier versions of its topology.</summary>
-    private readonly Regex _own = new(
+    private readonly Regex _internalTopicPattern = new(
         $@"^{Regex.Escape(applicationId)}-.*-(?:changelog|repartition|(?:subscription-registration|subscription-response|SUBSCRIPTION-REGISTRATION-\d+|SUBSCRIPTION-RESPONSE-\d+)-topic)$");
 
-    public string Of(string topic) => internalTopics.Contains(topic) ? $"{applicationId}-{topic}" : topic;
+    public string ResolveTopic(string topic) => internalTopics.Contains(topic) ? $"{applicationId}-{topic}" : topic;
 
-    public string ChangelogOf(string store) => $"{applicationId}-{store}-changelog";
+    public string GetChangelogTopic(string store) => $"{applicationId}-{store}-changelog";
 
     /// <summary>
     /// Whether a pattern source reads a topic. It never reads internal topics, because their records would come back as input in an endless loop.
     /// </summary>
-    public bool Matches(Regex pattern, string topic) => pattern.IsMatch(topic) && !_own.IsMatch(topic);
+    public bool Matches(Regex pattern, string topic) => pattern.IsMatch(topic) && !_internalTopicPattern.IsMatch(topic);
 
     /// <summary>A regular expression that is equivalent to <see cref="Matches"/>, for use inside a longer pattern.</summary>
-    public string Embedded(Regex pattern)
+    public string ToEmbeddedPattern(Regex pattern)
     {
         (RegexOptions Option, char Letter)[] letters =
         [
@@ -57,7 +57,7 @@ internal sealed class TopicNames(string applicationId, IReadOnlySet<string> inte
         var options = string.Concat(letters.Where(letter => pattern.Options.HasFlag(letter.Option)).Select(letter => letter.Letter));
         // With IgnorePatternWhitespace, the pattern may end in a comment, which only a line break ends.
         var end = pattern.Options.HasFlag(RegexOptions.IgnorePatternWhitespace) ? "\n" : "";
-        return $"(?!{_own})^.*?(?{options}:{pattern}{end})";
+        return $"(?!{_internalTopicPattern})^.*?(?{options}:{pattern}{end})";
     }
 }
 
@@ -78,7 +78,7 @@ internal sealed class SinkDefinition<TKey, TValue>(
             return new SinkNode<TKey, TValue>(topicOf!, keys, values, partitioner);
         }
 
-        var fixedTopic = names.Of(Topic);
+        var fixedTopic = names.ResolveTopic(Topic);
         return new SinkNode<TKey, TValue>(_ => fixedTopic, keys, values, partitioner);
     }
 }
@@ -98,7 +98,7 @@ internal abstract class SourceDefinition(string name, IReadOnlyList<string> topi
 
     /// <summary>Whether it reads a topic of the cluster.</summary>
     public bool Reads(string topic, TopicNames names) =>
-        pattern is null ? topics.Any(item => names.Of(item) == topic) : names.Matches(pattern, topic);
+        pattern is null ? topics.Any(item => names.ResolveTopic(item) == topic) : names.Matches(pattern, topic);
 
     /// <summary>Where an application begins that has committed nothing; null for what its options say.</summary>
     public OffsetReset? OffsetReset { get; init; }
@@ -114,7 +114,7 @@ internal sealed class SourceDefinition<TKey, TValue>(
     TimestampExtractor<TKey, TValue>? timestamps) : SourceDefinition(name, topics, pattern)
 {
     /// <summary>Whether another source would give the same records.</summary>
-    public bool IsAs(SourceDefinition<TKey, TValue> other)
+    public bool IsEquivalentTo(SourceDefinition<TKey, TValue> other)
     {
         var hasSamePattern = Pattern?.ToString() == other.Pattern?.ToString() && Pattern?.Options == other.Pattern?.Options;
         if (!hasSamePattern || !Topics.ToHashSet().SetEquals(other.Topics))

@@ -9,7 +9,7 @@ internal sealed record Subtopology(int Id, IReadOnlyList<NodeDefinition> Nodes, 
     public IEnumerable<string> Stores => Nodes.SelectMany(node => node.Stores).Distinct();
 
     /// <summary>Numbered as Kafka Streams numbers them: in the order of their first steps.</summary>
-    public static IReadOnlyList<Subtopology> Of(Topology topology)
+    public static IReadOnlyList<Subtopology> SplitTopology(Topology topology)
     {
         var subtopologies = new List<Subtopology>();
         var seen = new HashSet<NodeDefinition>();

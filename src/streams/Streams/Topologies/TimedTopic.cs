@@ -9,19 +9,19 @@ namespace Milena.Streams;
 internal sealed record TimedTopic(int Number, string Name, SinkDefinition? Sink, IReadOnlyList<SourceDefinition> Feeds)
 {
     /// <param name="external">The topics whose writers are other applications, and are waited for; null for none.</param>
-    public static IReadOnlyList<TimedTopic> Of(Topology topology, IEnumerable<string>? external = null)
+    public static IReadOnlyList<TimedTopic> FindAll(Topology topology, IEnumerable<string>? external = null)
     {
         var internalSinks = topology.Nodes.OfType<SinkDefinition>()
             .Where(sink => sink.Topic is { } topic && topology.InternalTopics.ContainsKey(topic))
             .ToList();
         var timeDrivenSteps = topology.Nodes.Where(node => node.Stores.Any(store => topology.Stores[store].FollowsTime));
-        var upstreamSteps = Reach(timeDrivenSteps, GetPredecessors);
+        var upstreamSteps = FindReachable(timeDrivenSteps, GetPredecessors);
 
         // Stored records have the numbers of internal topics, so these come first.
         var topics = new List<TimedTopic>();
         foreach (var sink in internalSinks.Where(upstreamSteps.Contains))
         {
-            topics.Add(new TimedTopic(topics.Count, sink.Topic!, sink, FeedsOf([sink])));
+            topics.Add(new TimedTopic(topics.Count, sink.Topic!, sink, FindFeedingSources([sink])));
         }
 
         var sourceTopics = upstreamSteps.OfType<SourceDefinition>().SelectMany(source => source.Topics);
@@ -44,12 +44,12 @@ internal sealed record TimedTopic(int Number, string Name, SinkDefinition? Sink,
     }
 
     /// <summary>The sources whose records reach the sinks without passing another topic.</summary>
-    public static IReadOnlyList<SourceDefinition> FeedsOf(IEnumerable<SinkDefinition> sinks) =>
-        [.. Reach(sinks, node => node.Parents).OfType<SourceDefinition>()];
+    public static IReadOnlyList<SourceDefinition> FindFeedingSources(IEnumerable<SinkDefinition> sinks) =>
+        [.. FindReachable(sinks, node => node.Parents).OfType<SourceDefinition>()];
 
     public bool IsFedBy(TimedTopic other) => Feeds.Any(source => source.Topics.Contains(other.Name));
 
-    private static HashSet<NodeDefinition> Reach(IEnumerable<NodeDefinition> roots, Func<NodeDefinition, IEnumerable<NodeDefinition>> getNeighbours)
+    private static HashSet<NodeDefinition> FindReachable(IEnumerable<NodeDefinition> roots, Func<NodeDefinition, IEnumerable<NodeDefinition>> getNeighbours)
     {
         var reached = new HashSet<NodeDefinition>();
         var waiting = new Stack<NodeDefinition>(roots);

@@ -49,7 +49,7 @@ public sealed partial class Topology
         string name, Func<Processor<TKeyIn, TValueIn, TKeyOut, TValueOut>> create, params string[] parents)
     {
         Add(new ProcessorDefinition(name, () => new ProcessorNode<TKeyIn, TValueIn, TKeyOut, TValueOut>(create())),
-            ParentsOf<TKeyIn, TValueIn>(name, parents));
+            ResolveParents<TKeyIn, TValueIn>(name, parents));
         _outputTypes[name] = (typeof(TKeyOut), typeof(TValueOut));
         return this;
     }
@@ -64,7 +64,7 @@ public sealed partial class Topology
         keys ??= SerdeSource.Default.For<TKey>();
         values ??= SerdeSource.Default.For<TValue>();
         var sink = new SinkDefinition<TKey, TValue>(name, topic, topicOf: null, keys, values, partitioner);
-        Add(sink, ParentsOf<TKey, TValue>(name, parents));
+        Add(sink, ResolveParents<TKey, TValue>(name, parents));
         return this;
     }
 
@@ -78,7 +78,7 @@ public sealed partial class Topology
         keys ??= SerdeSource.Default.For<TKey>();
         values ??= SerdeSource.Default.For<TValue>();
         var sink = new SinkDefinition<TKey, TValue>(name, topic: null, topicOf, keys, values, partitioner);
-        Add(sink, ParentsOf<TKey, TValue>(name, parents));
+        Add(sink, ResolveParents<TKey, TValue>(name, parents));
         return this;
     }
 
@@ -89,8 +89,8 @@ public sealed partial class Topology
     public Topology AddStateStore<TKey, TValue>(Materialized<TKey, TValue> store, params string[] processors)
     {
         var name = store.Name ?? throw new ArgumentException("A store that processors use needs a name.", nameof(store));
-        AddStore(Milena.Streams.Stores.KeyValue(name, SerdeSource.Default.For<TKey>(), SerdeSource.Default.For<TValue>(), store),
-            processors.Select(Find).ToList());
+        AddStore(Milena.Streams.Stores.DefineKeyValueStore(name, SerdeSource.Default.For<TKey>(), SerdeSource.Default.For<TValue>(), store),
+            processors.Select(GetNode).ToList());
         return this;
     }
 
@@ -99,7 +99,7 @@ public sealed partial class Topology
     /// <exception cref="StreamsException">There is no such processor or store.</exception>
     public Topology ConnectProcessorAndStateStores(string processor, params string[] stores)
     {
-        Connect([Find(processor)], stores);
+        Connect([GetNode(processor)], stores);
         return this;
     }
 
@@ -114,7 +114,7 @@ public sealed partial class Topology
         return this;
     }
 
-    private List<NodeDefinition> ParentsOf<TKey, TValue>(string name, IReadOnlyList<string> parents)
+    private List<NodeDefinition> ResolveParents<TKey, TValue>(string name, IReadOnlyList<string> parents)
     {
         if (parents.Count == 0)
         {
@@ -131,9 +131,9 @@ public sealed partial class Topology
             }
         }
 
-        return [.. parents.Select(Find)];
+        return [.. parents.Select(GetNode)];
     }
 
-    private NodeDefinition Find(string name) =>
+    private NodeDefinition GetNode(string name) =>
         _nodes.GetValueOrDefault(name) ?? throw new StreamsException($"There is no step '{name}'. Add it before those that name it.");
 }

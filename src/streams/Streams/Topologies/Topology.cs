@@ -20,17 +20,17 @@ public sealed partial class Topology
     internal IReadOnlyList<IReadOnlySet<string>> Copartitioned => _copartitioned;
 
     /// <summary>Sources, steps and sinks, in the text form of Kafka Streams.</summary>
-    public string Describe() => TopologyDescription.Of(this);
+    public string Describe() => TopologyDescription.Describe(this);
 
     /// <summary>The same text as <see cref="Describe"/>.</summary>
     public override string ToString() => Describe();
 
     /// <summary>Adds a source for a stream, or finds the one that gives the same records already.</summary>
-    internal NodeDefinition AddShared<TKey, TValue>(SourceDefinition<TKey, TValue> source)
+    internal NodeDefinition GetOrAddSharedSource<TKey, TValue>(SourceDefinition<TKey, TValue> source)
     {
         foreach (var existing in _nodes.Values.OfType<SourceDefinition<TKey, TValue>>())
         {
-            if (existing.IsShared && existing.IsAs(source))
+            if (existing.IsShared && existing.IsEquivalentTo(source))
             {
                 return existing;
             }
@@ -100,7 +100,7 @@ public sealed partial class Topology
         }
     }
 
-    internal TopicNames NamesFor(string applicationId) => new(applicationId, _internalTopics.Keys.ToHashSet());
+    internal TopicNames CreateTopicNames(string applicationId) => new(applicationId, _internalTopics.Keys.ToHashSet());
 
     private void ThrowIfTopicAlreadyRead(SourceDefinition source)
     {

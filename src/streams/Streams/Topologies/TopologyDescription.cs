@@ -6,10 +6,10 @@ namespace Milena.Streams;
 /// <summary>Writes a topology as Kafka Streams does, for the tools that draw pictures of it.</summary>
 internal static class TopologyDescription
 {
-    public static string Of(Topology topology)
+    public static string Describe(Topology topology)
     {
         var text = new StringBuilder("Topologies:\n ");
-        foreach (var subtopology in Subtopology.Of(topology))
+        foreach (var subtopology in Subtopology.SplitTopology(topology))
         {
             // The layout is that of Kafka Streams' Topology.describe(), which tools that draw topologies read.
             var globalNote = subtopology.IsGlobal ? " for global store (will not generate tasks)" : "";
@@ -18,12 +18,12 @@ internal static class TopologyDescription
             var sizes = subtopology.Nodes.ToDictionary(node => node, _ => 0);
             foreach (var node in subtopology.Nodes)
             {
-                Count(node, sizes);
+                CountInAncestors(node, sizes);
             }
 
             foreach (var node in subtopology.Nodes.OrderByDescending(node => sizes[node]).ThenBy(node => node.Name, StringComparer.Ordinal))
             {
-                Write(text, node);
+                AppendNode(text, node);
             }
 
             if (!subtopology.IsGlobal)
@@ -36,13 +36,13 @@ internal static class TopologyDescription
     }
 
     /// <summary>Adds one to a step and to each of its ancestors, once for each path.</summary>
-    private static void Count(NodeDefinition node, Dictionary<NodeDefinition, int> sizes)
+    private static void CountInAncestors(NodeDefinition node, Dictionary<NodeDefinition, int> sizes)
     {
         sizes[node]++;
-        node.Parents.ForEach(parent => Count(parent, sizes));
+        node.Parents.ForEach(parent => CountInAncestors(parent, sizes));
     }
 
-    private static void Write(StringBuilder text, NodeDefinition node)
+    private static void AppendNode(StringBuilder text, NodeDefinition node)
     {
         var heading = node switch
         {
@@ -50,22 +50,22 @@ internal static class TopologyDescription
             SourceDefinition source => $"Source: {node.Name} (topics: [{string.Join(", ", source.Topics)}])",
             SinkDefinition { Topic: null } => $"Sink: {node.Name} (extractor class: a function)",
             SinkDefinition sink => $"Sink: {node.Name} (topic: {sink.Topic})",
-            _ => $"Processor: {node.Name} (stores: [{string.Join(", ", InOrderOfHashes(node.Stores))}])",
+            _ => $"Processor: {node.Name} (stores: [{string.Join(", ", SortLikeJavaHashSet(node.Stores))}])",
         };
         text.Append("    ").Append(heading).Append('\n');
         if (node is not SinkDefinition)
         {
-            text.Append("      --> ").Append(NamesOf(node.Children.OrderBy(child => child.Name, StringComparer.Ordinal))).Append('\n');
+            text.Append("      --> ").Append(JoinNames(node.Children.OrderBy(child => child.Name, StringComparer.Ordinal))).Append('\n');
         }
 
         if (node is not SourceDefinition)
         {
-            text.Append("      <-- ").Append(NamesOf(node.Parents)).Append('\n');
+            text.Append("      <-- ").Append(JoinNames(node.Parents)).Append('\n');
         }
     }
 
     /// <summary>Sorts stores in the iteration order of a Java set of strings: by the low bits of their hashes.</summary>
-    private static IEnumerable<string> InOrderOfHashes(IReadOnlyCollection<string> names)
+    private static IEnumerable<string> SortLikeJavaHashSet(IReadOnlyCollection<string> names)
     {
         const int MinBuckets = 16;
         const float LoadFactor = 0.75f;
@@ -77,6 +77,6 @@ internal static class TopologyDescription
         });
     }
 
-    private static string NamesOf(IEnumerable<NodeDefinition> nodes) =>
+    private static string JoinNames(IEnumerable<NodeDefinition> nodes) =>
         nodes.Any() ? string.Join(", ", nodes.Select(node => node.Name).Distinct()) : "none";
 }

@@ -4,9 +4,9 @@ namespace Milena.Streams;
 internal static class WindowClose
 {
     /// <returns>How long after their end the windows close; null if a path to the step has no windows.</returns>
-    public static TimeSpan? After(Topology topology, NodeDefinition node) => After(topology, node, []);
+    public static TimeSpan? FindCloseDelay(Topology topology, NodeDefinition node) => FindCloseDelay(topology, node, []);
 
-    private static TimeSpan? After(Topology topology, NodeDefinition node, Dictionary<NodeDefinition, TimeSpan?> cache)
+    private static TimeSpan? FindCloseDelay(Topology topology, NodeDefinition node, Dictionary<NodeDefinition, TimeSpan?> cache)
     {
         if (cache.TryGetValue(node, out var cached))
         {
@@ -17,7 +17,7 @@ internal static class WindowClose
         var delay = node.Stores.Max(store => topology.Stores[store].ClosesAfter);
         if (delay is null)
         {
-            var parentDelays = ParentsOf(topology, node).Select(parent => After(topology, parent, cache)).ToList();
+            var parentDelays = GetPredecessors(topology, node).Select(parent => FindCloseDelay(topology, parent, cache)).ToList();
             delay = parentDelays.Contains(null) ? null : parentDelays.Max();
         }
 
@@ -26,7 +26,7 @@ internal static class WindowClose
     }
 
     /// <summary>The parents of a step. For the source of an internal topic, these are the sinks that write to that topic.</summary>
-    private static IEnumerable<NodeDefinition> ParentsOf(Topology topology, NodeDefinition node)
+    private static IEnumerable<NodeDefinition> GetPredecessors(Topology topology, NodeDefinition node)
     {
         if (node is not SourceDefinition source)
         {

@@ -20,10 +20,10 @@ public readonly record struct Window
     }
 
     /// <summary>The first moment of the window, in UTC.</summary>
-    public DateTimeOffset Start => TimeOf(StartMs);
+    public DateTimeOffset Start => ToClampedTime(StartMs);
 
     /// <summary><see cref="DateTimeOffset.MaxValue"/> for no end.</summary>
-    public DateTimeOffset End => TimeOf(EndMs);
+    public DateTimeOffset End => ToClampedTime(EndMs);
 
     internal long StartMs { get; }
 
@@ -33,7 +33,7 @@ public readonly record struct Window
     public override string ToString() => $"[{Start:O}, {End:O})";
 
     /// <summary>Windows may reach beyond the last time that .NET knows.</summary>
-    private static DateTimeOffset TimeOf(long timeMs)
+    private static DateTimeOffset ToClampedTime(long timeMs)
     {
         if (timeMs > DateTimeOffset.MaxValue.ToUnixTimeMilliseconds())
         {
